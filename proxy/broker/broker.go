@@ -54,9 +54,13 @@ type Broker struct {
 	atLimit func(context.Context) // called when the limit of connections refuses a dial; may be nil
 
 	queue    string // as the broker's errors name it
+	pool     *Pool  // nil if the Broker comes from New
 	slot     *poolSlot
 	callLock wait.Semaphore             // held during a call
 	handle   atomic.Pointer[connHandle] // may be nil, or refer to a closed connection
+
+	apart     atomic.Pointer[poolSlot] // the latest slot outside the pool; nil until the queue has broken a connection
+	refusedAt time.Time                // since when the limit of connections refuses the queue; guarded by callLock
 }
 
 // New returns a Broker that has not connected yet, and shares no connection.

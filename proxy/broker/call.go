@@ -73,8 +73,10 @@ func (b *Broker) ensureConnected(ctx context.Context) (*connHandle, error) {
 	// If this queue may have made the broker close the last connection, connect it apart from the pool, where it cannot
 	// harm other queues. b.slot stays unchanged, so a later reconnect can return to the pool.
 	slot := b.slot
-	if previous != nil && previous.conn.mayBeBrokenBy(b.queue) {
+	isSuspect := previous != nil && previous.conn.mayBeBrokenBy(b.queue)
+	if isSuspect {
 		slot = newPoolSlot(b, slot.purpose)
+		b.apart.Store(slot)
 	}
 
 	allocator := b.window.allocator
@@ -83,10 +85,14 @@ func (b *Broker) ensureConnected(ctx context.Context) (*connHandle, error) {
 	}
 
 	handle, err := slot.join(ctx, allocator)
-	if err != nil {
+	if EndReasonOf(err) == endLimit {
+		handle = b.joinAsGuest(ctx, allocator, isSuspect)
+	}
+	if handle == nil {
 		return nil, err
 	}
 
+	b.refusedAt = time.Time{}
 	b.handle.Store(handle)
 	return handle, nil
 }

@@ -2,7 +2,9 @@ package broker
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"rabbitonce/proxy/broker/internal/bodies"
 	"rabbitonce/proxy/config"
@@ -18,7 +20,10 @@ const PoolSize = 4
 // Brokers before any of them connects.
 type Pool struct {
 	slots   map[Purpose][]*poolSlot
-	members map[Purpose]int // how many Brokers have been added
+	members map[Purpose][]*Broker
+
+	shrinking sync.Mutex // guards shrunkAt, and is held while the pool shrinks
+	shrunkAt  time.Time
 }
 
 // Consumer returns the Broker for the sessions of a queue.
@@ -38,14 +43,15 @@ func (p *Pool) StandIn(cfg *config.Config, queue string) *Broker {
 func (p *Pool) newBroker(cfg *config.Config, purpose Purpose, queue string) *Broker {
 	if p.slots == nil {
 		p.slots = map[Purpose][]*poolSlot{}
-		p.members = map[Purpose]int{}
+		p.members = map[Purpose][]*Broker{}
 	}
-
-	index := p.members[purpose]
-	p.members[purpose]++
 
 	b := New(cfg)
 	b.queue = queue
+	b.pool = p
+
+	index := len(p.members[purpose])
+	p.members[purpose] = append(p.members[purpose], b)
 
 	if index < PoolSize {
 		b.slot = newPoolSlot(b, purpose)

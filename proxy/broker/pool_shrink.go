@@ -4,33 +4,33 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
 )
 
 // shrinkPause leaves the broker time to notice a closed connection, before the pool gives up another.
 const shrinkPause = 5 * time.Second
 
-// MakeRoomFor lets the pool's consumers move closer together whenever the broker's limit of connections refuses
-// publisher. Without retries and dead letters, failed messages would fill the prefetch and stop every queue.
+// MakeRoomFor lets the pool's consumers move closer together whenever the broker's limit of connections refuses other,
+// which cannot share theirs: an ordered queue, or the publisher. Without retries and dead letters, failed messages
+// would fill the prefetch and stop every queue.
 //
 // Nothing is reserved in advance, because an idle connection could keep another replica from consuming.
-func (p *Pool) MakeRoomFor(publisher *Broker, log *slog.Logger) {
-	var mu sync.Mutex
-	var shrunkAt time.Time
+func (p *Pool) MakeRoomFor(other *Broker, log *slog.Logger) {
+	other.atLimit = func(ctx context.Context) {
+		if !p.shrinking.TryLock() { // another caller is making room
+			return
+		}
+		defer p.shrinking.Unlock()
 
-	publisher.atLimit = func(ctx context.Context) {
-		mu.Lock()
-		defer mu.Unlock()
-
-		if time.Since(shrunkAt) < shrinkPause {
+		if time.Since(p.shrunkAt) < shrinkPause {
 			return
 		}
 
 		shrunk := p.shrink(ctx)
 		if shrunk {
-			shrunkAt = time.Now()
-			log.Warn("the broker's limit of connections is reached: consumers give one up for retries and dead letters",
+			p.shrunkAt = time.Now()
+			log.Warn("the broker's limit of connections is reached: "+
+				"consumers give one up for retries, dead letters or an ordered queue",
 				"hint", "raise max-connections; rabbitonce check says how many connections a replica needs")
 		}
 	}

@@ -172,6 +172,7 @@ func (w *wiring) newKeeper() *keepalive.Keeper {
 	var connection *broker.Broker
 	if w.cfg.Ordering.Enabled() {
 		connection = broker.Unshared(processCfg, w.cfg.Name)
+		w.shared.Pool.MakeRoomFor(connection, w.log)
 	} else {
 		connection = w.shared.Pool.Consumer(processCfg, w.cfg.Name)
 	}

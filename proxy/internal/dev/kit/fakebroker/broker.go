@@ -16,6 +16,9 @@ import (
 type Options struct {
 	ChannelMax uint16 // offered to clients; 0: the default of RabbitMQ
 
+	MaxConnections int      // the vhost's limit; 0: none
+	Tokens         []string // further passwords of guest; a connection may update its secret to any of them
+
 	// Version is what clients are told, and decides where versions differ; empty: 3.13.7. 3.10 and 4.3 are held to the real ones.
 	Version    string
 	CommitTime func() time.Duration // how long a message takes to be safe, and so confirmed and ready; nil: no time

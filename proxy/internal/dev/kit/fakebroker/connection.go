@@ -26,8 +26,8 @@ type connection struct {
 	channels map[uint16]*channel
 	blocked  bool // connection.blocked was sent, and reading has stopped
 
-	stage     stage // the reader's from here
-	heartbeat time.Duration
+	stage     stage
+	heartbeat time.Duration // the reader's from here
 	frameSize int
 }
 
@@ -301,8 +301,17 @@ func (c *connection) handle(m method, d *decoder) error {
 		if vhost := d.shortstr(); vhost != "/" {
 			return hard(codeNotAllowed, "NOT_ALLOWED - vhost %s not found", vhost)
 		}
+		if c.broker.isAtConnectionLimit() {
+			return hard(codeNotAllowed, "NOT_ALLOWED - access to vhost '/' refused for user 'guest': connection limit (%d) is reached",
+				c.broker.options.MaxConnections)
+		}
 		c.stage = isOpen
 		c.send(0, connectionOpenOK, func(e *encoder) { e.shortstr("") })
+	case m == connectionUpdateSecret && c.stage == isOpen:
+		if !slices.Contains(c.broker.options.Tokens, d.longstr()) {
+			return hard(codeNotAllowed, "NOT_ALLOWED - New secret was refused by one of the backends")
+		}
+		c.send(0, connectionUpdateSecretOK, nil)
 	default:
 		return hard(codeCommandInvalid, "COMMAND_INVALID - unexpected method %d.%d", m.class, m.number)
 	}
@@ -314,7 +323,7 @@ func (c *connection) login(d *decoder) error {
 	d.table()
 	mechanism, response := d.shortstr(), d.longstr()
 	parts := strings.Split(response, "\x00")
-	if mechanism != "PLAIN" || len(parts) != 3 || parts[1] != user || parts[2] != user {
+	if mechanism != "PLAIN" || len(parts) != 3 || parts[1] != user || !c.broker.acceptsPassword(parts[2]) {
 		return hard(codeAccessRefused, "ACCESS_REFUSED - Login was refused using authentication mechanism %s. For details see the broker logfile.", mechanism)
 	}
 	c.stage = awaitsTuneOK
@@ -324,6 +333,20 @@ func (c *connection) login(d *decoder) error {
 		e.short(defaultHeartbeat)
 	})
 	return nil
+}
+
+func (b *Broker) acceptsPassword(password string) bool {
+	return password == user || slices.Contains(b.options.Tokens, password)
+}
+
+func (b *Broker) isAtConnectionLimit() bool {
+	open := 0
+	for _, c := range b.connections {
+		if c.stage == isOpen {
+			open++
+		}
+	}
+	return b.options.MaxConnections > 0 && open >= b.options.MaxConnections
 }
 
 // user is the one that there is, and its password.

@@ -71,6 +71,9 @@ var (
 	connectionBlocked   = method{10, 60}
 	connectionUnblocked = method{10, 61}
 
+	connectionUpdateSecret   = method{10, 70}
+	connectionUpdateSecretOK = method{10, 71}
+
 	channelOpen    = method{20, 10}
 	channelOpenOK  = method{20, 11}
 	channelClose   = method{20, 40}

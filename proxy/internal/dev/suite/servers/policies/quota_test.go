@@ -97,3 +97,25 @@ func TestConsumersGiveUpAConnectionForDeadLetters(t *testing.T) {
 	}
 	must.Contain(t, r.Logs.Text(), "consumers give one up")
 }
+
+func TestFourQueuesAreConsumedOnTwoConnections(t *testing.T) {
+	t.Parallel()
+	p := newPlan(t)
+	for _, queue := range p.queues { // RabbitMQ 3.10 closes a connection that reads a queue while it is being declared
+		p.Must(p.client.DeclareQuorum(queue+".dead", nil))
+	}
+
+	p.limit("max-connections", 3) // the test's client has one
+	r := p.Start(p.settings)
+	r.WaitConsuming()
+
+	for _, queue := range p.queues {
+		p.Must(p.client.PublishTo(p.Ctx, queue, fixture.Message("bad-"+queue), fixture.Message("good-"+queue)))
+	}
+
+	for _, queue := range p.queues {
+		p.Answered("good-" + queue)
+		_, err := p.client.Take(p.Ctx, queue+".dead", 1)
+		p.Must(err)
+	}
+}
