@@ -10,6 +10,7 @@ import (
 	"rabbitonce/proxy/broker/internal/bodies"
 	"rabbitonce/proxy/broker/internal/wire"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/jwt"
 )
 
 const (
@@ -121,7 +122,7 @@ func (b *Broker) dialHost(
 		return nil, err
 	}
 
-	if isToken(login.Password) {
+	if jwt.IsToken(login.Password) {
 		renewal := &tokenRenewal{broker: b, conn: conn, endpoint: endpoint, login: login, log: slog.Default()}
 		renewal.start()
 	}

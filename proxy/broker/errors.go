@@ -93,6 +93,8 @@ func ExplainOn(needed Access, err error) error {
 		return errorf(endNetwork, "connection lost: %s", reply.Reason)
 	case IsTokenExpired(reply):
 		return &Error{reason: endLoginRefused, err: fmt.Errorf("broker said: %w", err), hint: expiredTokenHint}
+	case isUpdateRefused(reply):
+		return &Error{reason: endLoginRefused, err: fmt.Errorf("broker said: %w", err), hint: refusedUpdateHint}
 	}
 
 	explained := errorf(replyReason(reply), "broker said: %w", err)

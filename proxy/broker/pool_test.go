@@ -88,6 +88,7 @@ func TestMayBeBrokenBy(t *testing.T) {
 		"closed by this process":    {},
 		"network":                   {notice: &AMQPError{Code: amqp.FrameError, Reason: "EOF"}},
 		"broker shutdown":           {notice: &AMQPError{Server: true, Code: amqp.ConnectionForced}, afterBreak: true},
+		"a refused token":           {notice: &AMQPError{Server: true, Code: amqp.NotAllowed, Reason: "NOT_ALLOWED - New secret was refused by one of the backends"}},
 		"names this queue":          {notice: naming("orders"), want: true},
 		"names another":             {notice: naming("orders.work")},
 		"names another, once again": {notice: naming("other"), afterBreak: true, want: true},

@@ -90,14 +90,15 @@ func (c *pooledConn) mayBeBrokenBy(queue string) bool {
 	return namesThisQueue || !namesAnyQueue
 }
 
-// causedByQueue reports whether an error on one channel closed the whole connection, as opposed to an outage or an
-// operator. RabbitMQ does that, for example, when a consumer cannot start because its quorum queue has no majority.
+// causedByQueue reports whether an error on one channel closed the whole connection, as opposed to an outage, an
+// operator or a token. RabbitMQ does that, for example, when a consumer cannot start because its quorum queue has no
+// majority.
 func causedByQueue(notice *AMQPError) bool {
 	switch {
 	case notice == nil: // this process closed the connection
 		return false
 	case notice.Server:
-		return notice.Code != amqp.ConnectionForced && !IsTokenExpired(notice)
+		return notice.Code != amqp.ConnectionForced && !IsTokenExpired(notice) && !isUpdateRefused(notice)
 	default: // the library closed the connection
 		return EndReasonOf(ChannelEnd(notice)) == endUndecodable
 	}

@@ -10,6 +10,7 @@ import (
 
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/jwt"
 )
 
 // A password that is an OAuth 2 token expires. RabbitMQ 3.10 then refuses every operation, and later versions close the
@@ -19,10 +20,13 @@ import (
 const (
 	// tokenPoll is how often the password file is read while a connection uses a token.
 	tokenPoll = 500 * time.Millisecond
-	// refusedTokenPause is how long a token that has failed its test is not tested again.
-	refusedTokenPause = 5 * time.Second
-	// tokenTestTimeout limits that test.
+	// retestPause is the shortest time between two tests of the same token.
+	retestPause = 5 * time.Second
+	// tokenTestTimeout limits a test.
 	tokenTestTimeout = 15 * time.Second
+	// expiryMargin is how long before its token expires a connection takes a new one that could not be tested. It covers
+	// a test that times out, and a broker whose clock is ahead.
+	expiryMargin = time.Minute
 
 	forTestingTokens Purpose = "token test"
 
@@ -30,17 +34,12 @@ const (
 	expiredTokenHint = "the token has expired: work resumes as soon as RABBITMQ_PASSWORD_FILE has a valid one"
 	refusedTokenHint = "before the old token expires, put a complete, valid JWT of the same user in " +
 		"RABBITMQ_PASSWORD_FILE; if the broker has refused this one, its log says why"
+	refusedUpdateHint = "the broker's log says why it has refused the new token: connecting again with that token"
 )
 
 // renewals maps each *Connection with a running renewal to a channel that is closed when that renewal has ended.
 // Connection is the library's type, so it cannot hold the channel itself.
 var renewals sync.Map
-
-// isToken reports whether a password is a JSON Web Token: three parts, of which the first is an encoded JSON object.
-// The broker checks any other password only at the login.
-func isToken(password string) bool {
-	return strings.HasPrefix(password, "ey") && strings.Count(password, ".") == 2
-}
 
 // IsTokenExpired reports whether the broker has closed a channel or connection because the login's token has expired.
 // It uses the code of a missing permission for that.
@@ -52,6 +51,17 @@ func IsTokenExpired(err error) bool {
 	return strings.Contains(reply.Reason, "token has expired") || strings.Contains(reply.Reason, "credential expired")
 }
 
+// isUpdateRefused reports whether the broker has closed a connection because of the new token that it was given.
+func isUpdateRefused(reply *AMQPError) bool {
+	return strings.Contains(reply.Reason, "New secret was refused") || strings.Contains(reply.Reason, "Secret update failed")
+}
+
+// usesToken reports whether an open connection has logged in with a token.
+func usesToken(conn *Connection) bool {
+	_, isRenewed := renewals.Load(conn)
+	return isRenewed
+}
+
 // tokenRenewal keeps the token of one connection current. Each connection has its own, because an update has no
 // timeout: on a publisher that an alarm blocks, it waits until the alarm or the connection ends.
 type tokenRenewal struct {
@@ -61,8 +71,15 @@ type tokenRenewal struct {
 	login    config.Login // what conn uses now
 	log      *slog.Logger
 
-	refused   string // the latest token that failed its test
-	refusedAt time.Time
+	pending pendingToken
+}
+
+// pendingToken is the latest token that the connection has not taken.
+type pendingToken struct {
+	token    string
+	verdict  tokenVerdict
+	since    time.Time // the first test with this verdict
+	nextTest time.Time
 }
 
 // start renews the token in the background until the connection ends. Disconnect waits for that.
@@ -104,7 +121,8 @@ func (r *tokenRenewal) run() {
 	}
 }
 
-// renewIfChanged gives the connection the token from the password file, if that token is new and passes its test.
+// renewIfChanged gives the connection the token from the password file, if that token is new and passes its test. A
+// token that cannot be tested is taken only near the old one's expiry, when the connection has little to lose.
 // Otherwise the connection keeps its token, whose expiry is reported like any outage.
 func (r *tokenRenewal) renewIfChanged(ctx context.Context) {
 	cfg, endpoints, err := r.broker.readSettings()
@@ -113,21 +131,18 @@ func (r *tokenRenewal) renewIfChanged(ctx context.Context) {
 	}
 
 	next, err := cfg.Login(endpoints[0]) // all endpoints have the same credentials
-	if err != nil || next.Password == r.login.Password || next.Password == "" {
-		return
-	}
-	if next.Password == r.refused && time.Since(r.refusedAt) < refusedTokenPause {
+	if err != nil || next.Password == r.login.Password || next.Password == "" || !r.isTestDue(next.Password) {
 		return
 	}
 
-	if err := r.test(ctx, &cfg, next); err != nil {
-		if next.Password != r.refused && ctx.Err() == nil {
-			r.log.Warn("the new token has failed its test: a connection to the broker keeps the old one",
-				"error", err.Error(), "hint", refusedTokenHint)
-		}
+	verdict, cause := r.test(ctx, &cfg, next)
+	if ctx.Err() != nil {
+		return
+	}
 
-		r.refused = next.Password
-		r.refusedAt = time.Now()
+	mustRisk := verdict == tokenUntested && r.isNearExpiry()
+	if verdict != tokenPassed && !mustRisk {
+		r.postpone(next.Password, verdict, cause)
 		return
 	}
 
@@ -135,51 +150,40 @@ func (r *tokenRenewal) renewIfChanged(ctx context.Context) {
 	r.login = next
 }
 
-// test tries the update on a connection without deliveries. The broker closes a connection that is given a cut-off
-// token, or another user's.
-func (r *tokenRenewal) test(ctx context.Context, cfg *config.BrokerConfig, next config.Login) error {
-	if !isToken(next.Password) {
-		return errors.New("the password is not a JWT")
+func (r *tokenRenewal) isTestDue(token string) bool {
+	if token != r.pending.token || !time.Now().Before(r.pending.nextTest) {
+		return true
 	}
-
-	ctx, cancel := context.WithTimeout(ctx, tokenTestTimeout)
-	defer cancel()
-
-	spare, err := r.broker.logIn(ctx, cfg, r.endpoint, r.login, forTestingTokens, connectTimeout, nil)
-	if EndReasonOf(err) == endLoginRefused || EndReasonOf(err) == endLimit {
-		return r.testLogin(ctx, cfg, next)
-	}
-	if err != nil {
-		return err
-	}
-
-	if err := updateAndDisconnect(ctx, spare, next.Password); err != nil {
-		return err
-	}
-	return r.testLogin(ctx, cfg, next) // RabbitMQ 3.10 accepts an expired token as an update
+	return r.pending.verdict == tokenUntested && r.isNearExpiry()
 }
 
-// updateAndDisconnect gives a spare connection a token. Only closing the connection can end that call early.
-func updateAndDisconnect(ctx context.Context, spare *Connection, token string) error {
-	defer Disconnect(spare)
-
-	stop := context.AfterFunc(ctx, func() { Disconnect(spare) })
-	defer stop()
-
-	return spare.UpdateSecret(token, renewalReason)
+// isNearExpiry reports whether the connection's token expires within expiryMargin, or has expired.
+func (r *tokenRenewal) isNearExpiry() bool {
+	expiry, expires := jwt.Expiry(r.login.Password)
+	return expires && time.Until(expiry) < expiryMargin
 }
 
-// testLogin logs in with the new token. It is the only test if the old token has expired, or the broker allows no
-// further connection.
-func (r *tokenRenewal) testLogin(ctx context.Context, cfg *config.BrokerConfig, next config.Login) error {
-	spare, err := r.broker.logIn(ctx, cfg, r.endpoint, next, forTestingTokens, connectTimeout, nil)
-	if EndReasonOf(err) == endLimit {
-		return nil // the broker looks at its limits only after it has accepted the token
-	}
-	if err != nil {
-		return err
+// postpone schedules the next test of a token, and logs the verdict if it is new.
+func (r *tokenRenewal) postpone(token string, verdict tokenVerdict, cause error) {
+	if token != r.pending.token || verdict != r.pending.verdict {
+		r.pending = pendingToken{token: token, verdict: verdict, since: time.Now()}
+		r.logVerdict(verdict, cause)
 	}
 
-	Disconnect(spare)
-	return nil
+	pause := retestPause
+	if verdict == tokenUntested { // a limit can last for good, and the broker logs each refused connection
+		pause = max(pause, time.Since(r.pending.since))
+	}
+	r.pending.nextTest = time.Now().Add(pause)
+}
+
+func (r *tokenRenewal) logVerdict(verdict tokenVerdict, cause error) {
+	if verdict == tokenUntested {
+		r.log.Info("the new token cannot be tested now: a connection to the broker takes it after a later test, "+
+			"or a minute before the old one expires", "error", cause.Error())
+		return
+	}
+
+	r.log.Warn("the new token has failed its test: a connection to the broker keeps the old one",
+		"error", cause.Error(), "hint", refusedTokenHint)
 }
