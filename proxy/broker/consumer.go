@@ -186,13 +186,22 @@ func (c *Consumer) EndCause() error {
 			return ChannelEnd(notice)
 		case _, brokerCancelled := <-cancelled:
 			if brokerCancelled {
-				return errCancelled
+				return c.cancelCause()
 			}
 			cancelled = nil // closed without a cancel, so wait for the close notice
 		case <-timeout:
 			return errConsumerGone
 		}
 	}
+}
+
+// cancelCause explains a consumer that the broker has cancelled. RabbitMQ 4.3 checks each consumer's permission again
+// when its connection gets a new token.
+func (c *Consumer) cancelCause() error {
+	if usesToken(c.conn) {
+		return errCancelledWithToken
+	}
+	return errCancelled
 }
 
 // StreamOffset names both a header of every delivery from a stream and a consumer argument that only streams accept

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"errors"
+	"fmt"
 	"net"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -59,7 +60,7 @@ func loginError(err error, login config.Login, overTLS bool) error {
 			return explainLoginReply(err, login)
 		case reply.Code == AccessRefused:
 			// The library reports a lost connection as a refused login. A real refusal comes from the server.
-			return errorf(endNetwork, "connection lost during the login")
+			return lostLoginError(login)
 		}
 		err = errors.New(reply.Reason) // the library's own error: keep only its text
 	}
@@ -75,6 +76,21 @@ func loginError(err error, login config.Login, overTLS bool) error {
 	default:
 		return errorf(endNetwork, "connection lost before the login: %w", err)
 	}
+}
+
+// longPassword is about the most that fits into the first frame of RabbitMQ 3.10. In 4.3 it is twice as much.
+const longPassword = 3700
+
+// lostLoginError explains a connection that ended after the credentials were sent. That is also the broker's only answer
+// to a login that exceeds its initial_frame_max.
+func lostLoginError(login config.Login) error {
+	lost := errorf(endNetwork, "connection lost during the login")
+	if size := len(login.Password); size > longPassword {
+		lost.hint = fmt.Sprintf("the token has %d bytes, and may exceed the first frame that the broker accepts: "+
+			"set initial_frame_max = %d in rabbitmq.conf and restart the broker, or use a shorter token. "+
+			"Otherwise check the network and the broker's log", size, min(2*size, DefaultFrameSize))
+	}
+	return lost
 }
 
 // mechanismError says that the broker does not offer the SASL mechanism that the login needs.

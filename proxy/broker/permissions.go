@@ -35,18 +35,22 @@ type Grants struct {
 	write            []string
 	read             []string
 	deadLetterQueues []string // only redrive reads them
+
+	exchanges []string // the names above that may be topic exchanges
+	byToken   bool     // the permissions come from the scopes of a token
 }
 
 // NeededGrants returns the permissions for consuming, publishing, and declaring every queue that the process may
 // declare.
 func NeededGrants(cfg *config.Config) Grants {
-	var grants Grants
+	grants := Grants{byToken: logsInByToken(cfg)}
 
 	if !cfg.PublishesOnly() {
 		grants.write = []string{config.DefaultExchange} // for retries and dead letters
 	}
 	for _, target := range cfg.Publish.To {
 		grants.write = append(grants.write, target.Exchange)
+		grants.exchanges = append(grants.exchanges, target.Exchange)
 	}
 
 	for _, queue := range cfg.Queues {
@@ -87,7 +91,14 @@ func (g Grants) Command(vhost, user string) string {
 // Remedy returns Command, preceded by a warning that the command replaces the user's current permissions. The operator
 // has to merge those, because no AMQP client can read them. Empty patterns must be left out: alone they grant nothing,
 // but after a | they would match every name.
+//
+// The user of a token does not exist in the broker, so Remedy then lists scopes instead.
 func (g Grants) Remedy(vhost, user string) string {
+	if g.byToken {
+		return "(rabbitmq stands for the broker's resource_server_id), give the token these scopes: " +
+			strings.Join(g.scopes(vhost), " ")
+	}
+
 	return "(this replaces the user's permissions in the vhost: if other programs share the user, " +
 		"first append each of its current non-empty patterns to the new one, after a |): " + g.Command(vhost, user)
 }

@@ -102,3 +102,12 @@ func TestRefusalNamesThePattern(t *testing.T) {
 		t.Error("an error about something else was changed")
 	}
 }
+
+func TestATokenIsAdvisedScopes(t *testing.T) {
+	cfg := loaded(t, "RABBITMQ_PASSWORD="+tokenOf("shop", 0), "QUEUES=eu/or*ders", "RETRY_BACKOFF=1s", "PUBLISH_TO=shop/#")
+
+	remedy := NeededGrants(cfg).Remedy("/", "shop")
+	must.Contain(t, remedy, "rabbitmq.read:%2F/eu%2For%2Aders ", "rabbitmq.configure:%2F/eu%2For%2Aders.dead ",
+		"rabbitmq.write:%2F/amq.default ", "rabbitmq.write:%2F/shop/*")
+	must.Omit(t, remedy, "set_permissions", "eyJ")
+}

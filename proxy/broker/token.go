@@ -37,6 +37,10 @@ const (
 	refusedUpdateHint = "the broker's log says why it has refused the new token: connecting again with that token"
 )
 
+var errCancelledWithToken = errorf(endCancelled,
+	"the broker cancelled the consumer: a renewed token lacks the read scope for the queue, or the queue was deleted, "+
+		"or it moved to another node, or a message was held for longer than consumer_timeout")
+
 // renewals maps each *Connection with a running renewal to a channel that is closed when that renewal has ended.
 // Connection is the library's type, so it cannot hold the channel itself.
 var renewals sync.Map

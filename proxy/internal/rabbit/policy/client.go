@@ -26,7 +26,8 @@ const (
 var (
 	errNotFound = errors.New("404: check the port and path in RABBITMQ_MANAGEMENT_URL, " +
 		"and that the user has a permission entry in the vhost")
-	errRefused          = errors.New("the login was refused: check the password, and give the user the tag management")
+	errRefused = errors.New("the login was refused: check the password, and give the user the tag management, " +
+		"or a token the scope rabbitmq.tag:management")
 	errTooLong          = errors.New("the answer is too long: check the port and path in RABBITMQ_MANAGEMENT_URL")
 	errNotManagementAPI = errors.New("the answer is not that of RabbitMQ's management API: " +
 		"check the port and path in RABBITMQ_MANAGEMENT_URL")
@@ -186,9 +187,8 @@ func (c *client) get(ctx context.Context, path string, result any, plausible fun
 	if err != nil {
 		return fmt.Errorf("GET %s: %w", address, err)
 	}
-	request.SetBasicAuth(c.address.Username, c.address.Password)
 
-	response, err := c.http.Do(request)
+	response, err := c.send(request)
 	if err != nil {
 		return fmt.Errorf("%w; check RABBITMQ_MANAGEMENT_URL, and that the plugin rabbitmq_management is enabled", err)
 	}

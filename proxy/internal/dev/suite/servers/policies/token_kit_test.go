@@ -7,9 +7,11 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -40,13 +42,24 @@ func base64URL(text string) string { return base64.RawURLEncoding.EncodeToString
 
 // signToken returns a token with all permissions.
 func signToken(user string, lifetime time.Duration) string {
-	const (
-		header = `{"alg":"HS256","typ":"JWT","kid":"test"}`
-		scopes = `["rabbitmq.configure:*/*","rabbitmq.read:*/*","rabbitmq.write:*/*/*","rabbitmq.tag:management"]`
-	)
+	return signTokenWith(user, lifetime, allScopes)
+}
 
+const allScopes = "rabbitmq.configure:*/* rabbitmq.read:*/* rabbitmq.write:*/*/* rabbitmq.tag:management"
+
+// paddedToken returns a token with all permissions, of about this many bytes.
+func paddedToken(size int) string {
+	missing := size - len(signToken("shop", time.Hour))
+	return signTokenWith("shop", time.Hour, allScopes+" "+strings.Repeat("x", missing*3/4))
+}
+
+// signTokenWith returns a token with these scopes, which blanks separate.
+func signTokenWith(user string, lifetime time.Duration, scopes string) string {
+	const header = `{"alg":"HS256","typ":"JWT","kid":"test"}`
+
+	list, _ := json.Marshal(strings.Fields(scopes)) // strings cannot fail
 	expiry := time.Now().Add(lifetime).Unix()
-	claims := fmt.Sprintf(`{"sub":%q,"aud":["rabbitmq"],"exp":%d,"scope":%s}`, user, expiry, scopes)
+	claims := fmt.Sprintf(`{"sub":%q,"aud":["rabbitmq"],"exp":%d,"scope":%s}`, user, expiry, list)
 	signed := base64URL(header) + "." + base64URL(claims)
 
 	signature := hmac.New(sha256.New, []byte(signingKey))

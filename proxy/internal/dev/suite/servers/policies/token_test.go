@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -26,10 +27,14 @@ func TestTokensAreRenewed(t *testing.T) {
 	broker := startTokenBroker(t)
 
 	for name, test := range map[string]func(*fixture.Deployment){
-		"renewed":  testRenewedTokens,
-		"unusable": testUnusableTokens,
-		"expired":  testExpiredToken,
-		"stale":    testStaleToken,
+		"renewed":    testRenewedTokens,
+		"unusable":   testUnusableTokens,
+		"expired":    testExpiredToken,
+		"stale":      testStaleToken,
+		"scopes":     testAdvisedScopes,
+		"narrowed":   testNarrowedToken,
+		"long":       testLongTokens,
+		"at a limit": testTokenAtALimit,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -123,4 +128,75 @@ func testExpiredToken(d *fixture.Deployment) {
 	d.Answered("order")
 	d.DeadLetter("bad", "rejected")
 	must.Omit(d, p.Logs.Text(), "set_permissions", `"why":"permission"`)
+}
+
+// The scopes that check prints are all that the process needs.
+func testAdvisedScopes(d *fixture.Deployment) {
+	d.Service.Behave(fixture.ForPrefix("bad", testkit.Action{Status: http.StatusUnprocessableEntity}))
+	events := d.Queue + "/events"
+	d.Must(d.Client.DeclareExchange(events, amqp.ExchangeTopic))
+	file := newPasswordFile(d, signTokenWith("shop", time.Hour, "rabbitmq.read:elsewhere/*"))
+	settings := file.settings().With(fixture.Env{"PUBLISH_TO": url.PathEscape(events) + "/order.paid"})
+
+	output := d.WantCheck(settings, 1, nil)
+	must.Omit(d, output, "set_permissions")
+
+	file.write(signTokenWith("shop", time.Hour, fixture.Submatch(d.T, output, `permissions .* these scopes: (.*)`)))
+	d.WantCheck(settings, 0, nil)
+
+	d.Start(file.settings())
+	d.Publish("bad")
+	d.DeadLetter("bad", "rejected")
+}
+
+// RabbitMQ 4.3 cancels a consumer whose new token may not read the queue. Earlier versions let it go on.
+func testNarrowedToken(d *fixture.Deployment) {
+	file := newPasswordFile(d, signToken("shop", time.Hour))
+	r := d.Start(file.settings())
+	r.WaitConsuming()
+
+	if fixture.BrokerVersion(d.T) >= 403 {
+		file.write(signTokenWith("shop", time.Hour, "rabbitmq.write:*/*/*"))
+	} else {
+		d.Must(d.Client.Delete(d.Queue))
+	}
+
+	d.Until("the log names the scope", func() (bool, error) {
+		return strings.Contains(r.Logs.Text(), "a renewed token lacks the read scope"), nil
+	})
+}
+
+func testLongTokens(d *fixture.Deployment) {
+	// As a Basic password, this token exceeds the longest header of RabbitMQ 3.10.
+	file := newPasswordFile(d, paddedToken(3500))
+	settings := file.settings().With(d.WithPolicies())
+	d.WantCheck(settings, 0, [][]string{{"ok", "policies", "read from the management API"}})
+
+	file.write(paddedToken(9000))
+	d.WantCheck(settings, 1, [][]string{{"FAIL", "broker", "may exceed the first frame", "initial_frame_max"}})
+}
+
+// RabbitMQ 4.3 closes a connection that is given another user's token.
+func testTokenAtALimit(d *fixture.Deployment) {
+	vhost := d.Queue
+	d.AddVhost(vhost)
+	d.Grant("guest", vhost, fixture.AllPermissions)
+	d.Client = d.Dial(d.Broker.URL + vhost)
+	d.Declare(d.Queue)
+
+	file := newPasswordFile(d, signToken("shop", time.Hour))
+	settings := file.settings()
+	settings["RABBITMQ_URL"] += vhost
+	r := d.Start(settings)
+	r.WaitConsuming()
+
+	d.Manage(http.MethodPut, "vhost-limits/"+vhost+"/max-connections", fixture.Object{"value": 1}, nil)
+	file.write(signToken("other", time.Hour))
+	d.Until("the token waits", func() (bool, error) {
+		return strings.Contains(r.Logs.Text(), "the new token cannot be tested now"), nil
+	})
+
+	d.Publish("order")
+	d.Answered("order")
+	r.WantUndisturbed(d.Queue)
 }
