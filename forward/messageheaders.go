@@ -89,11 +89,11 @@ func appendAMQPHeaders(headers []messageHeader, table map[string]any) []messageH
 	separateCount := 0
 	for _, name := range names {
 		value := table[name]
-		text, isText := value.(string)
+		text, isTrace := traceText(name, value)
 		hasOneSpelling := spellingCounts[strings.ToLower(name)] == 1
 
 		switch {
-		case isText && isTraceHeader(name) && isLegalValue(text):
+		case isTrace && isLegalValue(text):
 			headers = append(headers, messageHeader{name: name, value: text})
 		case separateCount < maxSeparateHeaders && isPlainName(name) && hasOneSpelling:
 			separateCount++
@@ -136,6 +136,19 @@ func dropLargest(headers []messageHeader) (kept []messageHeader, dropped int) {
 
 	kept = slices.DeleteFunc(headers, func(h messageHeader) bool { return h == cleared })
 	return kept, dropped
+}
+
+// traceText returns the value of a trace header that is text. Some clients send text as a byte array.
+func traceText(name string, value any) (text string, isTrace bool) {
+	if !isTraceHeader(name) {
+		return "", false
+	}
+
+	if raw, isBytes := value.([]byte); isBytes {
+		return string(raw), true
+	}
+	text, isTrace = value.(string)
+	return text, isTrace
 }
 
 // isTraceHeader matches the headers of W3C Trace Context and Baggage, which keep their names.

@@ -59,7 +59,7 @@ func Parse(environ []string) (*Config, []string) {
 	cfg.checkShutdownGrace(env)
 	cfg.checkUnusedTable(env)
 	cfg.findSharedTables()
-	cfg.checkTraces()
+	cfg.checkTraces(env)
 	cfg.checkUnknownVariables(env, queueByPrefix)
 
 	cfg.Warnings = append(cfg.Warnings, env.warnings...)

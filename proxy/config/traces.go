@@ -71,8 +71,8 @@ func (s *TraceSettings) ignore(format string, args ...any) {
 	s.ignored = append(s.ignored, fmt.Sprintf(format, args...)+"; the value is ignored")
 }
 
-// checkTraces adds a warning for each invalid OTEL_ value.
-func (c *Config) checkTraces() {
+// checkTraces adds a warning for each OTEL_ value that is invalid or unsupported.
+func (c *Config) checkTraces(env *environment) {
 	settings, err := c.Traces.Settings()
 	if err != nil {
 		c.warnf("%v; there are no traces", err)
@@ -80,6 +80,32 @@ func (c *Config) checkTraces() {
 	}
 	if settings != nil {
 		c.Warnings = append(c.Warnings, settings.ignored...)
+		warnOfOtherPropagators(env)
+		warnOfClientCertificate(env)
+	}
+}
+
+// warnOfOtherPropagators warns if OTEL_PROPAGATORS names a format other than those of the W3C.
+func warnOfOtherPropagators(env *environment) {
+	const variable = "OTEL_PROPAGATORS"
+
+	list, _ := env.Lookup(variable)
+	for name := range strings.SplitSeq(strings.ToLower(list), ",") {
+		name = strings.TrimSpace(name)
+		if name != "" && name != "tracecontext" && name != "baggage" {
+			env.warn(variable, "%q is not supported: only tracecontext and baggage; "+
+				"a message without the header traceparent begins a new trace", name)
+		}
+	}
+}
+
+// warnOfClientCertificate warns if the receiver is to get a client certificate, which the export never sends.
+func warnOfClientCertificate(env *environment) {
+	for _, variable := range []string{"OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE", "OTEL_EXPORTER_OTLP_TRACES_CLIENT_CERTIFICATE"} {
+		if env.isSet(variable) {
+			env.warn(variable, "is not supported: if the receiver requires a client certificate, "+
+				"export to a collector that adds it")
+		}
 	}
 }
 

@@ -30,6 +30,10 @@ func TestTracesConfiguration(t *testing.T) {
 		"bad compression":     {[]string{endpoint, "OTEL_EXPORTER_OTLP_TRACES_COMPRESSION=zstd"}, "http://127.0.0.1:4318/v1/traces", `OTEL_EXPORTER_OTLP_TRACES_COMPRESSION: "zstd" is neither none nor gzip; the value is ignored`},
 		"bad sampler":         {[]string{endpoint, "OTEL_TRACES_SAMPLER=jaeger_remote"}, "http://127.0.0.1:4318/v1/traces", `OTEL_TRACES_SAMPLER: "jaeger_remote" is not supported: always_on, always_off, traceidratio, or one of these with parentbased_ before it; the value is ignored`},
 		"bad share":           {[]string{endpoint, "OTEL_TRACES_SAMPLER=parentbased_traceidratio", "OTEL_TRACES_SAMPLER_ARG=2"}, "http://127.0.0.1:4318/v1/traces", `OTEL_TRACES_SAMPLER_ARG: "2" is not a number from 0 to 1; the value is ignored`},
+		"W3C propagators":     {[]string{endpoint, "OTEL_PROPAGATORS=tracecontext, Baggage"}, "http://127.0.0.1:4318/v1/traces", ""},
+		"B3 without traces":   {[]string{"OTEL_PROPAGATORS=b3"}, "", ""},
+		"B3":                  {[]string{endpoint, "OTEL_PROPAGATORS=b3,baggage"}, "http://127.0.0.1:4318/v1/traces", `OTEL_PROPAGATORS: "b3" is not supported: only tracecontext and baggage; a message without the header traceparent begins a new trace`},
+		"client certificate":  {[]string{endpoint, "OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE=/tls.crt"}, "http://127.0.0.1:4318/v1/traces", "OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE: is not supported: if the receiver requires a client certificate, export to a collector that adds it"},
 		"a share":             {[]string{endpoint, "OTEL_TRACES_SAMPLER=traceidratio", "OTEL_TRACES_SAMPLER_ARG=0.1"}, "http://127.0.0.1:4318/v1/traces", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

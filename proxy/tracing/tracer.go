@@ -99,8 +99,11 @@ func (t *Tracer) StartDelivery(queue string, d *broker.Delivery, server string, 
 
 	traceHeaders := propagation.MapCarrier{}
 	for _, name := range propagator.Fields() {
-		if text, ok := d.Headers[name].(string); ok {
-			traceHeaders[name] = text
+		switch value := d.Headers[name].(type) {
+		case string:
+			traceHeaders[name] = value
+		case []byte: // some clients send every header as a byte array
+			traceHeaders[name] = string(value)
 		}
 	}
 	parentCtx := propagator.Extract(context.Background(), traceHeaders)

@@ -228,3 +228,16 @@ func TestABusyReceiverGetsSpansLaterAndHoldsUpNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestATraceparentOfBytesContinuesTheTrace(t *testing.T) {
+	receiver := newSpanReceiver(t, 0)
+	for _, setting := range []string{receiver.setting, "OTEL_SDK_DISABLED="} {
+		world.RunSerially(t, world.Options{}, func(_ *testing.T, w *world.World) {
+			w.Start("first", setting)
+			w.PublishTo(world.Queue, amqp.Publishing{MessageId: "a", Headers: amqp.Table{"traceparent": []byte(sampledParent)}})
+			time.Sleep(time.Second)
+
+			w.WantText("traceparent", w.Requests()[0].Header.Get("Traceparent"), publishersTrace)
+		})
+	}
+}
