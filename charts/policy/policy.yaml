@@ -46,6 +46,7 @@ spec:
     - name: drains
       expression: '!has(object.spec.containers[0].lifecycle)'
   # JSON patches, because an ApplyConfiguration refuses envFrom.
+  # The default for SHUTDOWN_GRACE would override the ConfigMap. RABBITONCE_SHUTDOWN_GRACE overrides both, and stays unset without the key.
   mutations:
     - patchType: JSONPatch
       jsonPatch:
@@ -61,7 +62,11 @@ spec:
               Object.spec.initContainers.env{name: "GOMEMLIMIT", value: "57MiB"},
               Object.spec.initContainers.env{name: "SHUTDOWN_GRACE", value: "65s"},
               Object.spec.initContainers.env{name: "HEALTH_DRAIN", value: string(variables.drains)}
-            ],
+            ] + (variables.config == "" ? [] : [Object.spec.initContainers.env{
+              name: "RABBITONCE_SHUTDOWN_GRACE",
+              valueFrom: Object.spec.initContainers.env.valueFrom{configMapKeyRef: Object.spec.initContainers.env.valueFrom.configMapKeyRef{
+                name: variables.config, key: "SHUTDOWN_GRACE", optional: true}}
+            }]),
             envFrom: [Object.spec.initContainers.envFrom{secretRef: Object.spec.initContainers.envFrom.secretRef{name: variables.secret}}] +
               (variables.config == "" ? [] : [Object.spec.initContainers.envFrom{configMapRef: Object.spec.initContainers.envFrom.configMapRef{name: variables.config}}]),
             ports: [Object.spec.initContainers.ports{name: "health", containerPort: 8085}],

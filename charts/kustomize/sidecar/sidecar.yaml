@@ -5,7 +5,6 @@ metadata: {name: target}
 spec:
   template:
     spec:
-      terminationGracePeriodSeconds: 80 # SHUTDOWN_GRACE + the service's own stop (10 s) + 5 s
       initContainers:
         - name: rabbitonce
           image: rabbitonce:0.4.0
@@ -13,6 +12,9 @@ spec:
           env:
             - {name: GOMEMLIMIT, value: 57MiB}
             - {name: SHUTDOWN_GRACE, value: 65s} # FORWARD_TIMEOUT and 5 s
+            # The line above would override the ConfigMap. This name overrides both, and stays unset without the key.
+            - name: RABBITONCE_SHUTDOWN_GRACE
+              valueFrom: {configMapKeyRef: {name: rabbitonce, key: SHUTDOWN_GRACE, optional: true}}
           envFrom:
             - configMapRef: {name: rabbitonce}
             - secretRef: {name: rabbitonce}

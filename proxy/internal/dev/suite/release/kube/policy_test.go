@@ -35,6 +35,10 @@ func TestPolicyInjects(t *testing.T) {
 			env := variables(p.Spec.InitContainers[0])
 			return env["QUEUES"] == s.name && env["FORWARD_URL"] == "http://127.0.0.1:8080/orders"
 		}},
+		{"config", "rabbitonce/inject: 'true'", "rabbitonce/config: settings", "", "rabbitonce", func(p pod) bool {
+			_, takesOwnGrace := variables(p.Spec.InitContainers[0])["RABBITONCE_SHUTDOWN_GRACE"]
+			return takesOwnGrace
+		}},
 		{"no-label", "app: orders", "rabbitonce/queues: orders", "", "", func(p pod) bool { return p.Spec.Containers[0].Lifecycle == nil }},
 		{"other-label", "rabbitonce/inject: 'false'", "", "", "", func(p pod) bool { return p.Spec.Containers[0].Lifecycle == nil }},
 		{

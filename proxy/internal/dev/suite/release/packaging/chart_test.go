@@ -3,7 +3,9 @@
 package packaging
 
 import (
+	"fmt"
 	"maps"
+	"path"
 	"reflect"
 	"regexp"
 	"strconv"
@@ -58,7 +60,7 @@ func TestChartsSetOnlyDocumentedSettings(t *testing.T) {
 			t.Errorf("%s sets nothing", file)
 		}
 		for _, found := range names {
-			documented.checkName(t, file, found[1])
+			documented.checkName(t, file, strings.TrimPrefix(found[1], "RABBITONCE_"))
 		}
 	}
 }
@@ -83,7 +85,13 @@ func TestSidecarIsTheSameEverywhere(t *testing.T) {
 		must.Equal(t, file+": GOMEMLIMIT", strconv.Itoa(limit*9/10)+"MiB", sidecar.env(t)["GOMEMLIMIT"].Value)
 		grace := values.ForwardTimeoutSeconds + 5
 		must.Equal(t, file+": SHUTDOWN_GRACE", strconv.Itoa(grace)+"s", sidecar.env(t)["SHUTDOWN_GRACE"].Value)
-		must.Equal(t, file+": grace period", grace+values.ServiceStopSeconds+5, pod.TerminationGracePeriodSeconds)
+
+		period := grace + values.ServiceStopSeconds + 5
+		if folder := path.Dir(file); folder == "charts/kustomize/sidecar" { // which only raises the period: see charts/check
+			must.Contain(t, doctest.Read(t, folder+"/kustomization.yaml"), fmt.Sprintf("Seconds<%d\"", period), fmt.Sprintf("value: %d}", period))
+		} else {
+			must.Equal(t, file+": grace period", period, pod.TerminationGracePeriodSeconds)
+		}
 	}
 }
 

@@ -68,7 +68,8 @@ type (
 		ValueFrom *valueFrom `yaml:"valueFrom"`
 	}
 	valueFrom struct {
-		SecretKeyRef secretKey `yaml:"secretKeyRef"`
+		SecretKeyRef    secretKey      `yaml:"secretKeyRef"`
+		ConfigMapKeyRef map[string]any `yaml:"configMapKeyRef"`
 	}
 	secretKey struct {
 		Name string `yaml:"name"`
