@@ -123,3 +123,13 @@ func TestPolicyFixesNoUser(t *testing.T) {
 	must.Contain(t, doctest.Read(t, file), "runAsNonRoot: true")
 	must.Omit(t, doctest.Read(t, file), "runAsUser:", "runAsGroup:") // OpenShift admits only those that it assigns
 }
+
+func TestTheMeshAnnotationsLetProbesReachTheSidecar(t *testing.T) {
+	_, section, _ := strings.Cut(doctest.Read(t, "docs/kubernetes.md"), "## With a service mesh")
+	_, block, _ := strings.Cut(section, "```yaml\n")
+	block, _, _ = strings.Cut(block, "```")
+
+	annotations := decodeYAML[podTemplate](t, block).Metadata.Annotations
+	must.Equal(t, "rewriting", "false", annotations["sidecar.istio.io/rewriteAppHTTPProbers"])
+	must.Equal(t, "the port", strconv.Itoa(readLibraryValues(t).HealthPort), annotations["traffic.sidecar.istio.io/excludeInboundPorts"])
+}
