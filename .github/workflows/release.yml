@@ -22,18 +22,19 @@ jobs:
       - name: Build and sign
         env:
           KEY: ${{ secrets.RELEASE_SIGNING_KEY }}
+          REGISTRY: ${{ vars.REGISTRY }}
         run: |
           : "${KEY:?add the secret RELEASE_SIGNING_KEY: see docs/CONTRIBUTING.md}"
+          : "${REGISTRY:?add the variable REGISTRY: see docs/CONTRIBUTING.md}"
           mkdir -p .cache
           (umask 077 && printenv KEY >.cache/signing-key)
-          .ci/in-debian env SIGNING_KEY=.cache/signing-key RELEASE_TAG="$GITHUB_REF_NAME" .ci/release
+          .ci/in-debian env SIGNING_KEY=.cache/signing-key RELEASE_TAG="$GITHUB_REF_NAME" RELEASE_IMAGE="$REGISTRY/$GITHUB_REPOSITORY" .ci/release
 
       - name: Push the image and the charts
         env:
           TOKEN: ${{ github.token }}
           REGISTRY: ${{ vars.REGISTRY }}
         run: |
-          : "${REGISTRY:?add the variable REGISTRY: see docs/CONTRIBUTING.md}"
           printenv TOKEN | docker login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin
           printenv TOKEN | helm registry login "$REGISTRY" --username "$GITHUB_ACTOR" --password-stdin
           .ci/publish "$REGISTRY/$GITHUB_REPOSITORY"

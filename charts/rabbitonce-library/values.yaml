@@ -1,7 +1,7 @@
 # Required: queues, forwardUrl, and the two secrets RABBITMQ_URL and REDIS_URL. Everything else has a default that works.
 
 image:
-  # -- The repository that you pushed the image to.
+  # -- The repository of the image. A published chart names the published image. In a clone, set it to where you pushed yours.
   repository: rabbitonce
   # -- The version that these templates were made for.
   tag: "0.4.0"
