@@ -408,6 +408,7 @@ components:
         dead_letters_by_reason: {type: object, additionalProperties: {type: integer}, description: "since the start"}
         advice: {$ref: '#/components/schemas/Advice', description: "only with DEDUP_MODE=observe"}
         batches: {$ref: '#/components/schemas/Batches', description: "only with FORWARD_BATCH"}
+        bindings: {$ref: '#/components/schemas/Part', description: "only with RABBITMQ_BIND; down while a binding fails"}
         brake: {$ref: '#/components/schemas/Brake', description: "only while the brake is on, and has something to hold"}
         forwarded_without_id: {$ref: '#/components/schemas/WithoutID', description: "only once a message was forwarded without an ID"}
         shared_ids: {$ref: '#/components/schemas/SharedIDs', description: "only once different messages had the same ID"}

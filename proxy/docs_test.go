@@ -97,7 +97,7 @@ func TestMonitoringPageListsEveryMetric(t *testing.T) {
 func documentedProxy(t *testing.T) *process.Process {
 	t.Helper()
 	p := processtest.New(t, "QUEUES=orders,clicks", "QUEUE_ORDERS_FORWARD_WORK_MAX=1h", "QUEUE_CLICKS_FORWARD_BATCH=100",
-		"FORWARD_ON_UNKNOWN=table", "FORWARD_TABLE_URL=postgres://rabbitonce@db/orders",
+		"FORWARD_ON_UNKNOWN=table", "FORWARD_TABLE_URL=postgres://rabbitonce@db/orders", "QUEUE_ORDERS_RABBITMQ_BIND=shop/#",
 		"PUBLISH_TO=shop/#", "PUBLISH_TABLE_URL=postgres://rabbitonce@db/orders", "RABBITMQ_MANAGEMENT_URL=http://localhost:15672")
 	sidecar.NewPublishing(p.Cfg.Publish, p.Outbound, p.Registry, p.Log)
 	return p

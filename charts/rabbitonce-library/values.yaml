@@ -13,6 +13,9 @@ image:
 # -- Required: names of the queues to consume (`QUEUES`).
 queues: []
 
+# -- [Bindings](../../docs/rabbitmq.md#bindings) to keep (`RABBITMQ_BIND`), as a list for each queue, such as `{orders: [shop/orders.*]}`.
+bind: {}
+
 # -- What the service may [publish](../../docs/publishing.md) (`PUBLISH_TO`), such as `shop/orders.*`. If it only publishes, omit `queues`, `forwardUrl` and the store. With `sidecar: plain`, publishing continues for `serviceStopSeconds` after SIGTERM.
 publishTo: []
 

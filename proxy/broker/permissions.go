@@ -40,8 +40,8 @@ type Grants struct {
 	byToken   bool     // the permissions come from the scopes of a token
 }
 
-// NeededGrants returns the permissions for consuming, publishing, and declaring every queue that the process may
-// declare.
+// NeededGrants returns the permissions for consuming, binding, publishing, and declaring every queue that the process
+// may declare.
 func NeededGrants(cfg *config.Config) Grants {
 	grants := Grants{byToken: logsInByToken(cfg)}
 
@@ -57,6 +57,12 @@ func NeededGrants(cfg *config.Config) Grants {
 		grants.read = append(grants.read, queue.Name)
 		if cfg.Declares(queue.Name) {
 			grants.configure = append(grants.configure, queue.Name)
+		}
+
+		for _, binding := range queue.Bind {
+			grants.write = append(grants.write, queue.Name)
+			grants.read = append(grants.read, binding.Exchange)
+			grants.exchanges = append(grants.exchanges, binding.Exchange)
 		}
 
 		if queue.DeadLetterQueue != "" { // there is none with DEADLETTER_MODE=reject

@@ -53,7 +53,7 @@ func missingAccess(named, needed Access, resourceType string) Access {
 		return needed
 	case named != "":
 		return named
-	case resourceType == "exchange": // exchanges are only written to
+	case resourceType == "exchange" && needed != AccessRead: // only a binding reads from an exchange
 		return AccessWrite
 	default:
 		return needed

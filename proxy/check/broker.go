@@ -94,6 +94,7 @@ func checkQueues(ctx context.Context, cfg *config.Config, client *broker.Broker)
 		}
 		checks = append(checks, check.run, func() []finding { return check.checkAcks(ctx) })
 	}
+	checks = append(checks, func() []finding { return checkBindings(ctx, cfg, conn) })
 
 	findings := inParallel(checks)
 	// A timeout closes the connection, so the checks' own errors do not name the real cause.

@@ -56,6 +56,7 @@ func Parse(environ []string) (*Config, []string) {
 	}
 	cfg.checkConsumerNames(env)
 	cfg.checkDeadLetterCycles(env)
+	cfg.checkCommonBindings(env)
 	cfg.checkShutdownGrace(env)
 	cfg.checkUnusedTable(env)
 	cfg.findSharedTables()

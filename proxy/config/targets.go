@@ -2,12 +2,8 @@ package config
 
 import (
 	"errors"
-	"fmt"
-	"net/url"
 	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 )
 
 // DefaultExchange is how settings, URLs and permissions name the exchange whose name is empty.
@@ -24,25 +20,9 @@ const allBrokerNamed = BrokerNamedPrefix + "*"
 type PublishTargets []PublishTarget
 
 // EnvDecode parses comma-separated EXCHANGE/KEY entries. It implements envconfig's decoder.
-func (all *PublishTargets) EnvDecode(value string) error {
-	*all = nil
-	for entry := range strings.SplitSeq(value, ",") {
-		entry = strings.TrimSpace(entry)
-		if entry == "" {
-			continue
-		}
-
-		target, err := parseTarget(entry)
-		if err != nil {
-			return fmt.Errorf("%q %s", entry, err.Error()) // not wrapped: decodeProblem shows only the innermost error
-		}
-		*all = append(*all, target)
-	}
-
-	if value != "" && len(*all) == 0 {
-		return errors.New("has no entry: write EXCHANGE/KEY, like shop/orders.*")
-	}
-	return nil
+func (all *PublishTargets) EnvDecode(value string) (err error) {
+	*all, err = parseEntries(value, parseTarget)
+	return err
 }
 
 // Allow reports whether an entry covers the exchange and routing key.
@@ -64,19 +44,9 @@ func parseTarget(entry string) (PublishTarget, error) {
 			"or amq.default/QUEUE")
 	}
 
-	exchange, exchangeErr := url.PathUnescape(rawExchange)
-	key, keyErr := url.PathUnescape(rawKey)
-	hasWrongSeparator := strings.ContainsFunc(entry, unicode.IsSpace) || strings.Contains(entry, ";")
-	if exchangeErr != nil || keyErr != nil || hasWrongSeparator {
-		return PublishTarget{}, errors.New("has a blank, ; or stray %: separate entries with commas, " +
-			"and percent-encode these characters in a name")
-	}
-	if !isShortString(exchange) || !isShortString(key) {
-		return PublishTarget{}, errors.New("has an exchange or key that is not UTF-8 of at most 255 bytes")
-	}
-
-	if hasWildcard(rawExchange) {
-		return PublishTarget{}, errors.New("has a wildcard in the exchange: list each exchange by name")
+	exchange, key, err := unescapeEntry(rawExchange, rawKey)
+	if err != nil {
+		return PublishTarget{}, err
 	}
 
 	isExactKey := key != "" && !hasWildcard(rawKey)
@@ -93,9 +63,6 @@ func parseTarget(entry string) (PublishTarget, error) {
 	}
 	return PublishTarget{Exchange: exchange, Key: key}, nil
 }
-
-// isShortString reports whether text is valid as an AMQP short string.
-func isShortString(text string) bool { return len(text) <= maxQueueName && utf8.ValidString(text) }
 
 func hasWildcard(text string) bool { return strings.ContainsAny(text, "*#") }
 

@@ -134,6 +134,13 @@ func TestConditions(t *testing.T) {
 			[]string{"answers 404, so retries are held", "only bad messages", "New messages are sent at once"},
 		},
 
+		"binding fails": {func(s snapshot) { s.Bindings = &refused }, "bindings", consumed, []string{"RABBITMQ_BIND fails", "dial tcp: refused"}},
+		"nothing to bind": {
+			func(s snapshot) { s.Bindings, s.Consumer = &refused, downWith("no queue", "queue-missing") },
+			"broker", stopped,
+			[]string{"no such queue"},
+		},
+
 		"slow store": {
 			func(s snapshot) { s.SlowStore = &status.SlowStore{ClaimMillis: 550, Remedy: "raise PREFETCH"} },
 			"slow-store", consumed,

@@ -41,6 +41,7 @@ type Queue struct {
 	deliverer *delivery.Deliverer
 	member    *replicas.Member
 	symptoms  *symptom.Queue
+	bindings  *bindings           // nil without RABBITMQ_BIND
 	features  *[]feature          // behind a pointer, so that Queue stays comparable
 	longWork  *longwork.Handler   // nil without FORWARD_WORK_MAX
 	workQueue *longwork.WorkQueue // likewise
@@ -68,6 +69,9 @@ func (q *Queue) Run(abortCtx, drainCtx context.Context) {
 
 	stopWatch := q.source.WatchWhileIdle(abortCtx)
 	defer stopWatch()
+
+	stopBinding := q.bindings.start(abortCtx)
+	defer stopBinding()
 
 	for _, watch := range []*failover.Watch{q.sourceFailover, q.workFailover} {
 		if watch != nil {

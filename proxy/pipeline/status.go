@@ -50,6 +50,7 @@ func (q *Queue) Status() status.Queue {
 		s.Memory = &memory
 	}
 
+	s.Bindings = q.bindings.status()
 	s.Symptoms = q.symptoms.Report()
 	s.InWaitQueues = q.symptoms.InWaitQueues()
 	s.SharedIDs = q.source.Telemetry.SharedIDs()

@@ -72,6 +72,7 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 		deliverer:      w.deliverer,
 		member:         w.member,
 		symptoms:       w.symptoms,
+		bindings:       w.bindings,
 		features:       new(w.features()),
 		longWork:       w.longWork,
 		workQueue:      w.workQueue,
@@ -107,6 +108,7 @@ type wiring struct {
 
 	sourceState *flow.Dependency
 	keeper      *keepalive.Keeper
+	bindings    *bindings
 	oversized   *oversized.Tracker
 
 	symptoms       *symptom.Queue
@@ -152,6 +154,7 @@ func (w *wiring) build() (err error) {
 	// The queue in the broker.
 	w.sourceState = flow.NewDependency("consumer", w.log, w.gauge("session_up", "1 while the queue is being consumed."))
 	w.keeper = w.newKeeper()
+	w.bindings = w.newBindings()
 	w.oversized = w.newOversizedTracker()
 
 	// What happens to a delivery.

@@ -287,6 +287,7 @@ func (w *wiring) newSource() *consumer.Source {
 		Log:       w.log,
 		Loop:      w.loop,
 		Keeper:    w.keeper,
+		Binder:    w.bindings,
 		Telemetry: w.telemetry,
 		Waits:     w.waits,
 		Oversized: w.oversized,

@@ -116,6 +116,10 @@ func reportDependencies(s *status.Status, queue *status.Queue) {
 		reportIfDown(s, "table of queue "+queue.Name, queue.Table.Database)
 	}
 
+	if queue.Bindings != nil {
+		reportIfDown(s, "bindings of queue "+queue.Name, *queue.Bindings)
+	}
+
 	reportIfDown(s, "dead letters of queue "+queue.Name, queue.DeadLetters)
 	reportIfDown(s, "wait queues of queue "+queue.Name, queue.WaitQueues)
 	if queue.Memory != nil {

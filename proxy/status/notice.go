@@ -93,6 +93,7 @@ func Conditions() []Condition {
 		{ConditionBroker, SeverityStopped, consumerDown},
 		{"brake", SeveritySlowed, brakeOn},
 		{"memory", SeveritySlowed, memoryShort},
+		{"bindings", SeverityWarning, bindingFails},
 		{"dead-letter-publishing", SeverityWarning, deadLetterPublishingDown},
 		{"wait-queue-publishing", SeverityWarning, waitQueuePublishingDown},
 		{"work-queue", SeverityWarning, workQueueDown},

@@ -59,6 +59,8 @@ type Queue struct {
 	Batches  *Batches   `json:"batches,omitempty"` // nil without FORWARD_BATCH
 	Table    *Table     `json:"table,omitempty"`   // nil unless FORWARD_ON_UNKNOWN is table
 
+	Bindings *Dependency `json:"bindings,omitempty"` // nil without RABBITMQ_BIND
+
 	SlowStore *SlowStore `json:"slow_store,omitempty"` // nil unless the store limits the queue's speed
 
 	Unlisted *Unlisted `json:"unlisted_2xx,omitempty"` // nil without such an answer in the last 15 minutes

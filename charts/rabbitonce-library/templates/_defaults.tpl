@@ -5,6 +5,7 @@ Templates cannot read values.yaml, so its blocks are repeated here; a test compa
 {{- define "rabbitonce.sidecarBlocks" -}}
 image: {repository: rabbitonce, tag: "0.4.0", digest: "", pullPolicy: IfNotPresent}
 queues: []
+bind: {}
 publishTo: []
 secrets:
   RABBITMQ_URL: {name: "", key: RABBITMQ_URL}

@@ -35,6 +35,14 @@ The sidecar's env list. All sources meet in one map, so no name comes twice: a s
 {{- $_ := set $env "QUEUES" (join "," .) -}}
 {{- $_ := set $env "FORWARD_URL" (required "rabbitonce.forwardUrl is empty: say where the messages go, such as http://127.0.0.1:8080/orders" $sidecar.forwardUrl) -}}
 {{- end -}}
+{{- range $queue, $bindings := $sidecar.bind -}}
+{{- if not (has $queue $sidecar.queues) -}}
+{{- fail (printf "rabbitonce.bind names the queue %s, which is not in rabbitonce.queues" $queue) -}}
+{{- end -}}
+{{- with $bindings -}}
+{{- $_ := set $env (printf "QUEUE_%s_RABBITMQ_BIND" (upper (regexReplaceAll "[^a-zA-Z0-9]" $queue "_"))) (join "," .) -}}
+{{- end -}}
+{{- end -}}
 {{- with $sidecar.forwardStatusDone -}}
 {{- $_ := set $env "FORWARD_STATUS_DONE" . -}}
 {{- end -}}

@@ -40,6 +40,12 @@ type Order interface {
 	Watch(ctx context.Context, s *Session)
 }
 
+// Binder keeps the bindings of a source queue.
+type Binder interface {
+	// BindSoon is called whenever a consumer has started, because the queue may be new. It must not block.
+	BindSoon()
+}
+
 // SourceOptions connect a Source to its queue.
 type SourceOptions struct {
 	Cfg       *config.Queue
@@ -47,6 +53,7 @@ type SourceOptions struct {
 	Member    *replicas.Member
 	Loop      *Loop
 	Keeper    *keepalive.Keeper
+	Binder    Binder
 	State     *flow.Dependency // up while there is a consumer
 	Telemetry *telemetry.Telemetry
 	Waits     *retry.Waits
@@ -97,11 +104,12 @@ func (q *Source) Open(ctx context.Context) (*session.Session, error) {
 		return nil, err
 	}
 
+	q.Binder.BindSoon()
 	q.State.Up()
 	if consumer.Declared {
 		q.Log.Warn("the queue was missing and was declared as a quorum queue",
 			"arguments", q.Keeper.DeclaredArguments(consumer),
-			"hint", "it has no bindings. "+
+			"hint", "it has no bindings, except those of RABBITMQ_BIND. "+
 				"A publisher that declares it too must pass durable and these arguments, or gets 406 PRECONDITION_FAILED. "+
 				"If this queue should already exist, check its name in QUEUES")
 	}

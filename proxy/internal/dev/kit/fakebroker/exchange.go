@@ -23,6 +23,14 @@ func (b *Broker) DeclareExchangeWith(name, kind string, arguments amqp.Table) {
 	b.exchangeArguments[name] = arguments
 }
 
+// DeleteExchange deletes an exchange with its bindings to queues.
+func (b *Broker) DeleteExchange(name string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.exchanges, name)
+	b.bindings = slices.DeleteFunc(b.bindings, func(to binding) bool { return to.exchange == name })
+}
+
 // ForbidWriting takes the write permission on an exchange from all clients.
 func (b *Broker) ForbidWriting(exchange string) {
 	b.mu.Lock()
@@ -98,6 +106,9 @@ func (ch *channel) declareExchange(d *decoder) error {
 func (ch *channel) bind(d *decoder) error {
 	d.short()
 	b, to := ch.conn.broker, binding{queue: d.shortstr(), exchange: d.shortstr(), key: d.shortstr()}
+	if to.exchange == "" {
+		return soft(codeAccessRefused, "ACCESS_REFUSED - operation not permitted on the default exchange")
+	}
 	if err := b.checkExchange(to.exchange); err != nil {
 		return err
 	}

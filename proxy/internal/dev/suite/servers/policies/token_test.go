@@ -137,6 +137,7 @@ func testAdvisedScopes(d *fixture.Deployment) {
 	d.Must(d.Client.DeclareExchange(events, amqp.ExchangeTopic))
 	file := newPasswordFile(d, signTokenWith("shop", time.Hour, "rabbitmq.read:elsewhere/*"))
 	settings := file.settings().With(fixture.Env{"PUBLISH_TO": url.PathEscape(events) + "/order.paid"})
+	settings["RABBITMQ_BIND"] = url.PathEscape(events) + "/orders.*"
 
 	output := d.WantCheck(settings, 1, nil)
 	must.Omit(d, output, "set_permissions")
@@ -144,7 +145,8 @@ func testAdvisedScopes(d *fixture.Deployment) {
 	file.write(signTokenWith("shop", time.Hour, fixture.Submatch(d.T, output, `permissions .* these scopes: (.*)`)))
 	d.WantCheck(settings, 0, nil)
 
-	d.Start(file.settings())
+	d.Start(settings, fixture.Env{"PUBLISH_TO": ""})
+	awaitBinding(d, events, "scopes")
 	d.Publish("bad")
 	d.DeadLetter("bad", "rejected")
 }

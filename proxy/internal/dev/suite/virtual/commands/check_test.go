@@ -75,3 +75,26 @@ func TestCheckWhileTheBrokerIsDown(t *testing.T) {
 		term.run("check")
 	})
 }
+
+func TestCheckOfBindings(t *testing.T) {
+	options := soundSetup()
+	options.Environ = append(options.Environ, "RABBITMQ_BIND=shop/orders.*,billing/paid")
+
+	record(t, "check_bindings", options, func(term *terminal) {
+		term.HandleGet(world.Always(world.Reply{Status: 404}))
+		term.Broker.DeclareExchange("shop", "topic")
+		term.Broker.DeclareExchange("direct", "direct")
+		term.Broker.DeclareExchange("tagged", "headers")
+		term.Broker.Bind("shop", "refunds.*", world.Queue)
+
+		term.note("Before the first start. The exchange billing is missing, and the old consumer has left another binding.")
+		term.run("check")
+		term.run("RABBITMQ_BIND=direct/orders.*,tagged/ check")
+
+		term.Broker.DeclareExchange("billing", "direct")
+		term.Broker.Unbind("shop", "refunds.*", world.Queue)
+		term.start("first")
+		term.note("The remedies have been followed.")
+		term.run("check")
+	})
+}

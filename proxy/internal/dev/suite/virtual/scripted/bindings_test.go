@@ -1,0 +1,124 @@
+package scripted
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/world"
+	"rabbitonce/proxy/status"
+)
+
+const bindingsUp = `rabbitonce_bindings_up{queue="orders"}`
+
+func withBindings() world.Options {
+	return world.Options{Environ: []string{"RABBITMQ_BIND=billing/paid,shop/orders.*", "RABBITMQ_DECLARE=true"}, NoQueue: true}
+}
+
+func declareExchanges(w *world.World) {
+	w.Broker.DeclareExchange("shop", "topic")
+	w.Broker.DeclareExchange("billing", "direct")
+}
+
+// wantBound wants both bindings to route a message.
+func wantBound(w *world.World) {
+	w.Want("shop routes", w.Broker.Send("shop", "orders.created", world.Message("created")), true)
+	w.Want("billing routes", w.Broker.Send("billing", "paid", world.Message("paid")), true)
+}
+
+func TestAQueueIsBoundWhenConsumingStarts(t *testing.T) {
+	world.Run(t, withBindings(), func(_ *testing.T, w *world.World) {
+		declareExchanges(w)
+		r := w.Start("first")
+		w.Await("the consumer", func() bool { return w.Broker.Consumers(world.Queue) > 0 })
+		time.Sleep(100 * time.Millisecond)
+
+		wantBound(w)
+		time.Sleep(time.Second)
+		w.WantOnce("created", "paid")
+		r.WantMetric(bindingsUp, 1)
+		w.WantLogged(0, "waiting")
+	})
+}
+
+func TestALostBindingComesBack(t *testing.T) {
+	for name, lose := range map[string]func(*world.World, *world.Replica){
+		"unbound":       func(w *world.World, _ *world.Replica) { w.Broker.Unbind("shop", "orders.*", world.Queue) },
+		"queue deleted": func(w *world.World, _ *world.Replica) { w.Broker.Delete(world.Queue) },
+		"exchange recreated while paused": func(w *world.World, r *world.Replica) {
+			r.SetPaused(true)
+			time.Sleep(time.Minute)
+			w.Broker.DeleteExchange("shop")
+			declareExchanges(w)
+		},
+		"empty broker while paused": func(w *world.World, r *world.Replica) {
+			r.SetPaused(true)
+			w.Broker.Stop()
+			w.Broker.Delete(world.Queue)
+			time.Sleep(time.Minute)
+			w.Broker.Start()
+			w.Declare(world.Queue, nil)
+		},
+	} {
+		world.RunCase(t, name, withBindings(), func(_ *testing.T, w *world.World) {
+			declareExchanges(w)
+			r := w.Start("first")
+			time.Sleep(time.Minute)
+
+			lose(w, r)
+			time.Sleep(5100 * time.Millisecond)
+			wantBound(w)
+		})
+	}
+}
+
+func TestAFailingBindingIsShownAndStopsNothing(t *testing.T) {
+	world.Run(t, withBindings(), func(t *testing.T, w *world.World) {
+		w.Broker.DeclareExchange("shop", "topic")
+		r := w.Start("first")
+		time.Sleep(time.Minute)
+
+		w.Want("the second binding routes", w.Broker.Send("shop", "orders.created", world.Message("a")), true)
+		time.Sleep(time.Second)
+		w.WantOnce("a")
+
+		r.WantMetric(bindingsUp, 0)
+		r.WantState(status.StateWaiting, "bindings of queue orders: bind to billing/paid", "declare the exchange")
+		w.WantLogged(1, "waiting", "part=bindings")
+		must.Contain(t, w.Command("check").Stdout, "a binding of RABBITMQ_BIND fails", "the exchange billing does not exist")
+
+		w.Broker.DeclareExchange("billing", "direct")
+		time.Sleep(1100 * time.Millisecond)
+		wantBound(w)
+		r.WantMetric(bindingsUp, 1)
+		r.WantState(status.StateConsuming)
+	})
+}
+
+func TestReplicasKeepEachOthersBindings(t *testing.T) {
+	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		declareExchanges(w)
+		old := w.Start("old", "RABBITMQ_BIND=billing/paid")
+		w.Start("new", "RABBITMQ_BIND=shop/orders.*")
+		time.Sleep(time.Minute)
+
+		old.Stop()
+		time.Sleep(time.Minute)
+		wantBound(w)
+	})
+}
+
+func TestManyBindingsAreMadeLessOften(t *testing.T) {
+	options := world.Options{Environ: []string{"RABBITMQ_BIND=" + strings.Join(world.IDs("shop/key", 51), ",")}}
+
+	world.Run(t, options, func(_ *testing.T, w *world.World) {
+		declareExchanges(w)
+		w.Start("first")
+		time.Sleep(time.Second)
+		w.Broker.Unbind("shop", "key-0", world.Queue)
+
+		w.Await("the binding", func() bool { return w.Broker.Send("shop", "key-0", world.Message("a")) })
+		w.WantDuration("until the binding is back", w.Elapsed(), "8s..9s")
+	})
+}
