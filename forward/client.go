@@ -197,6 +197,10 @@ func New(cfg Config, queue string) (*Client, error) {
 // Target returns the URL that messages are sent to, without credentials and query.
 func (c *Client) Target() string { return c.target.String() }
 
+// Address returns the host and port, or the path of the socket, that messages are sent to. For localhost it returns
+// 127.0.0.1, which is tried first.
+func (c *Client) Address() string { return c.target.addresses[0] }
+
 // OutcomeOf returns what a status means under the client's settings.
 func (c *Client) OutcomeOf(status int) Outcome { return c.outcomes.outcome(status) }
 

@@ -74,6 +74,7 @@ func Run(ctx context.Context, environ []string, version string, options Options)
 		checks = append(checks, func() []finding { return checkService(ctx, queue, options) })
 		checks = append(checks, func() []finding { return checkTable(ctx, tables, queue) })
 	}
+	checks = append(checks, func() []finding { return checkConcurrency(cfg.Queues) })
 	checks = append(checks, func() []finding { return checkProcess(ctx, process, cfg) })
 	checks = append(checks, func() []finding { return checkConsumers(ctx, process, cfg) })
 
