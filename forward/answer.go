@@ -66,6 +66,11 @@ func (p *post) readFullAnswer(ctx context.Context, conn *conn) (result Result, r
 	result.checkTrailer(response.Trailer)
 	p.reportIfSuspicious(&result, &suspicious.Answer{Header: response.Header, Body: body})
 
+	if p.request.KeepAnswer && result.Outcome == Done {
+		result.Answer = p.keepHTTPAnswer(response, body)
+		complete = result.Answer.Err == nil
+	}
+
 	reusable = complete && !response.Close && !conn.hasUnread()
 	return result, reusable
 }
@@ -74,7 +79,7 @@ func (p *post) readFullAnswer(ctx context.Context, conn *conn) (result Result, r
 // description, unless the caller asks for it or this is the client's first answer.
 func (p *post) needsHeader(status int) bool {
 	ordinarySuccess := is2xx(status) && p.client.outcomes.outcome(status) == Done && p.request.Batch == 0
-	return !ordinarySuccess || p.request.Diagnose || !p.client.answered.Load()
+	return !ordinarySuccess || p.request.Diagnose || p.request.KeepAnswer || !p.client.answered.Load()
 }
 
 // incompleteResult returns the result of an answer that broke off with err.

@@ -39,6 +39,8 @@ type Request struct {
 	ReportURL string
 	// Diagnose asks for Result.ContentType, and for all of the body that was read as Result.Excerpt.
 	Diagnose bool
+	// KeepAnswer asks for Result.Answer.
+	KeepAnswer bool
 	// Batch, if not 0, says that Body lists so many messages. It is sent as Delivery-Batch, in place of
 	// Delivery-Attempt, and asks for up to MaxBatchAnswer of the answer's body as Result.Excerpt.
 	Batch int
@@ -106,6 +108,8 @@ type Result struct {
 	DroppedHeaders int
 	// Origin says whether a proxy wrote the answer.
 	Origin Origin
+	// Answer is set if the request has KeepAnswer and the outcome is Done.
+	Answer *Answer
 }
 
 // ErrTimeout is wrapped by Result.Err when the request timed out.

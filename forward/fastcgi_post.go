@@ -57,7 +57,7 @@ func (fastCGI) writeBody(conn *conn, body []byte) error { return fastcgi.WriteBo
 // into the log. A FastCGI connection is never reusable.
 func (fastCGI) readAnswer(ctx context.Context, p *post, conn *conn) (result Result, reusable bool) {
 	conn.readLimit = math.MaxInt // ReadAnswer has its own limits
-	answer, err := fastcgi.ReadAnswer(conn.reader, p.request.answerLimit())
+	answer, kept, err := p.readFastCGIAnswer(conn.reader)
 	if err != nil {
 		err = p.wrapError(ctx, "after the request began to be sent", err)
 		result = p.incompleteResult(answer.Status, answer.Body, err)
@@ -70,6 +70,10 @@ func (fastCGI) readAnswer(ctx context.Context, p *post, conn *conn) (result Resu
 			Stderr: answer.Stderr,
 			Fatal:  answer.Fatal != nil,
 		})
+	}
+
+	if result.Outcome == Done {
+		result.Answer = kept
 	}
 
 	// The caller parses a batch's list from the excerpt, so the excerpt must stay as it is.
