@@ -48,7 +48,10 @@ paths:
         - {name: RabbitMQ-Correlation-Id, in: header, schema: {type: string}}
         - {name: RabbitMQ-Type, in: header, schema: {type: string}}
         - {name: RabbitMQ-App-Id, in: header, schema: {type: string}}
-        - {name: RabbitMQ-Reply-To, in: header, schema: {type: string}}
+        - name: RabbitMQ-Reply-To
+          in: header
+          schema: {type: string}
+          description: "a caller waits; if REPLY_TO lists this queue, the answer becomes its reply"
         - {name: RabbitMQ-Content-Encoding, in: header, schema: {type: string}}
         - {name: RabbitMQ-Priority, in: header, schema: {type: integer, minimum: 1, maximum: 255}}
         - {name: RabbitMQ-Redelivered, in: header, schema: {type: boolean}}
@@ -190,9 +193,20 @@ components:
       schema: {type: string}
   responses:
     Done:
-      description: "done: the message is acknowledged. Answer 204, and only after the commit"
+      description: >-
+        done: the message is acknowledged. Answer 204, and only after the commit. With REPLY_TO, any other 2xx becomes the
+        reply to a message that has RabbitMQ-Reply-To: answer 201. RabbitMQ- headers then set the reply's properties, as
+        in sidecar-api.yaml. See docs/replies.md.
       headers:
         Delivery-Action: {$ref: '#/components/headers/Action'}
+        RabbitMQ-Type:
+          description: "the reply's type"
+          schema: {type: string}
+        RabbitMQ-Headers:
+          description: "the reply's headers, as a percent-encoded JSON object"
+          schema: {type: string}
+      content:
+        "*/*": {}
     Defer:
       description: "defer: the message is retried later, without using up an attempt"
       headers:

@@ -16,6 +16,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/processtest"
+	"rabbitonce/proxy/internal/publish/reply"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/process"
 	"rabbitonce/proxy/republish"
@@ -40,6 +41,7 @@ func TestPagesListClosedSets(t *testing.T) {
 		{"docs/monitoring.md", "### Delivery outcomes", texts(pipeline.Dispositions())},
 		{"docs/monitoring.md", "### Duplicate kinds", texts(pipeline.Duplicates())},
 		{"docs/monitoring.md", "## Reasons", texts(broker.EndReasons())},
+		{"docs/replies.md", "## Results", texts(reply.Results())},
 		{"docs/operations.md", "## Pause, resume and drain", texts(status.PauseReasons())},
 	} {
 		t.Run(c.heading, func(t *testing.T) {
@@ -96,7 +98,8 @@ func TestMonitoringPageListsEveryMetric(t *testing.T) {
 // documentedProxy is a Proxy that connects to nothing.
 func documentedProxy(t *testing.T) *process.Process {
 	t.Helper()
-	p := processtest.New(t, "QUEUES=orders,clicks", "QUEUE_ORDERS_FORWARD_WORK_MAX=1h", "QUEUE_CLICKS_FORWARD_BATCH=100",
+	p := processtest.New(t, "QUEUES=orders,clicks,calls", "QUEUE_ORDERS_FORWARD_WORK_MAX=1h", "QUEUE_CLICKS_FORWARD_BATCH=100",
+		"QUEUE_CALLS_REPLY_TO=amq.*",
 		"FORWARD_ON_UNKNOWN=table", "FORWARD_TABLE_URL=postgres://rabbitonce@db/orders", "QUEUE_ORDERS_RABBITMQ_BIND=shop/#",
 		"PUBLISH_TO=shop/#", "PUBLISH_TABLE_URL=postgres://rabbitonce@db/orders", "RABBITMQ_MANAGEMENT_URL=http://localhost:15672")
 	sidecar.NewPublishing(p.Cfg.Publish, p.Outbound, p.Registry, p.Log)
@@ -145,7 +148,7 @@ func productSource(t *testing.T) string {
 }
 
 // namedVariable is a setting with its value, in code: between backquotes, or on a line of its own.
-var namedVariable = regexp.MustCompile("(?m)(?:`|^ *(?:export )?)((?:QUEUES|ORDERING|PREFETCH|(?:RABBITONCE|RABBITMQ|REDIS|DEDUP|FORWARD|RETRY|DEADLETTER|HEALTH|SHUTDOWN|QUEUE|ADMIN|READY|PUBLISH|LOG|OTEL)_[A-Z0-9_]+)=[^`\n]*)")
+var namedVariable = regexp.MustCompile("(?m)(?:`|^ *(?:export )?)((?:QUEUES|ORDERING|PREFETCH|REPLY_TO|(?:RABBITONCE|RABBITMQ|REDIS|DEDUP|FORWARD|RETRY|DEADLETTER|HEALTH|SHUTDOWN|QUEUE|ADMIN|READY|PUBLISH|LOG|OTEL)_[A-Z0-9_]+)=[^`\n]*)")
 
 // TestPagesSetWhatThereIs: every setting that a page shows with a value is one that the program knows, with a value that it takes.
 func TestPagesSetWhatThereIs(t *testing.T) {

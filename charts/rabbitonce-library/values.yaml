@@ -43,6 +43,9 @@ forwardHealthStatus: ""
 # -- Messages in one request (`FORWARD_BATCH`), if the service understands [batches](../../docs/batches.md). 0 is off.
 forwardBatch: 0
 
+# -- The reply queues that may get the service's answer as a [reply](../../docs/replies.md) (`REPLY_TO`), such as `amq.*`. Set `forwardStatusDone` to `201,204` with it. Empty: no replies.
+replyTo: []
+
 # Variables from existing Secrets of the namespace; their text is never in the Deployment. Any secret setting may be added, such as `RABBITMQ_PASSWORD: {name: broker, key: password}`.
 secrets:
   RABBITMQ_URL:

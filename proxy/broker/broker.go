@@ -45,6 +45,9 @@ type Broker struct {
 	// and each queue has a Broker.
 	Grants func() Grants
 
+	// FreeConnections closes less important connections when the broker's limit refuses a dial. It may be nil.
+	FreeConnections func()
+
 	config  func() (config.BrokerConfig, error) // called for each dial: credentials may have been rotated
 	version string                              // of this program, for the broker's connection list
 	connect config.Dialer                       // nil: TCP

@@ -80,10 +80,20 @@ func (b *Broker) dial(ctx context.Context, purpose Purpose, pooled *wire.Consume
 	}
 
 	err = failures.combine()
-	if b.atLimit != nil && EndReasonOf(err) == endLimit {
-		b.atLimit(ctx)
+	if EndReasonOf(err) == endLimit {
+		b.makeRoom(ctx)
 	}
 	return nil, err
+}
+
+// makeRoom gives up other connections of the process, so that the limit of connections admits the next dial.
+func (b *Broker) makeRoom(ctx context.Context) {
+	if b.FreeConnections != nil {
+		b.FreeConnections()
+	}
+	if b.atLimit != nil {
+		b.atLimit(ctx)
+	}
 }
 
 // readSettings reads the broker's settings again, and parses the hosts in RABBITMQ_URL.

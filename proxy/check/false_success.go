@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"rabbitonce/forward"
+	"rabbitonce/proxy/config"
 )
 
 // countsAsSuccess reports whether a response with this status is enough to acknowledge a message. With batches it
@@ -16,13 +17,20 @@ func countsAsSuccess(client *forward.Client, cfg *forward.Config, status int) bo
 const require204FromHandler = "any 200 counts as success, even a login or error page: " +
 	"let the handler answer 204 after its commit, and then set FORWARD_STATUS_DONE=204"
 
+const require201FromHandler = "any 200 counts as success and becomes the reply, even a login or error page: " +
+	"let the handler answer 201 with a reply and 204 without, and then set FORWARD_STATUS_DONE=201,204"
+
 const require204FromHealthPath = "a login or maintenance page would cause dead letters. " +
 	"To hold the queue instead, let FORWARD_HEALTH_PATH answer 204, and then set FORWARD_HEALTH_STATUS=204"
 
 // suggest204 recommends requiring the status 204, because a login or error page can answer 200 in the service's place.
 // The advice is for the handler while a 200 acknowledges a message, and otherwise for the health path.
-func suggest204(subject findingSubject, client *forward.Client, cfg *forward.Config) []finding {
+func suggest204(subject findingSubject, client *forward.Client, queue *config.Queue) []finding {
+	cfg := &queue.Forward
 	if countsAsSuccess(client, cfg, http.StatusOK) {
+		if queue.ReplyTo.Enabled() {
+			return []finding{subject.info(require201FromHandler)}
+		}
 		return []finding{subject.info(require204FromHandler)}
 	}
 

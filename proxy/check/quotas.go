@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
@@ -112,6 +113,9 @@ func neededConnections(cfg *config.Config) (least, usual int) {
 		own++
 	}
 
-	const shortLived = 1 // for counting messages or testing a token
-	return own + min(pooled, 1), own + min(pooled, broker.PoolSize) + shortLived
+	spare := 1 // for counting messages or testing a token
+	if slices.ContainsFunc(cfg.Queues, func(q config.Queue) bool { return q.ReplyTo.Enabled() }) {
+		spare += 2 // for replies, and for finding the callers of direct reply-to
+	}
+	return own + min(pooled, 1), own + min(pooled, broker.PoolSize) + spare
 }

@@ -47,7 +47,7 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 	if warning, remedy := client.LookupWarning(); warning != "" {
 		findings = append(findings, subject.warn(warning, remedy))
 	}
-	findings = append(findings, suggest204(subject, client, cfg)...)
+	findings = append(findings, suggest204(subject, client, &queue)...)
 
 	if options.dryRequest {
 		verdict := sendDryRequest(ctx, subject, client, &queue, options.dryBody)

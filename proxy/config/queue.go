@@ -25,6 +25,7 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 	}
 	c.warnOfUnusedHealthStatus(&q)
 	q.checkQueueNames(env)
+	q.checkReplies(env)
 
 	if q.Forward.LongWork() {
 		if q.Forward.WorkConcurrency == 0 {

@@ -117,6 +117,8 @@ type Queue struct {
 	Body BodySource `env:"FORWARD_BODY, default=raw"`
 	// BrakeAfter is how many failures in a row turn on the brake, which first holds only retries. 0 is off.
 	BrakeAfter int `env:"FORWARD_BRAKE_AFTER, default=20"`
+	// ReplyTo lists the reply queues that may get the service's answer; a final * matches any ending. Default: no replies.
+	ReplyTo replyQueues `env:"REPLY_TO"`
 
 	Retry   Retry
 	Dedup   dedup.QueueConfig

@@ -46,6 +46,7 @@ type Shared struct {
 	Pool      broker.Pool
 	Policies  *policy.Reader   // nil if policies are not checked
 	Symptoms  *symptom.Monitor // may be nil
+	Replies   replySender      // nil if no queue has REPLY_TO
 
 	probeTests wait.Semaphore    // see outage.Options
 	cluster    *failover.Cluster // nil if RABBITMQ_URL has one host

@@ -177,8 +177,11 @@ func (w *wiring) newKeeper() *keepalive.Keeper {
 		connection = w.shared.Pool.Consumer(processCfg, w.cfg.Name)
 	}
 
+	standIn := w.shared.Pool.StandIn(processCfg, w.cfg.Name)
+	w.preferToReplies(connection, standIn)
+
 	keeper := keepalive.New(connection, keepalive.Options{
-		StandIn: w.shared.Pool.StandIn(processCfg, w.cfg.Name),
+		StandIn: standIn,
 		Queue:   w.cfg,
 		Vhost:   processCfg.Vhost(),
 		Log:     w.log,
@@ -210,6 +213,7 @@ func (w *wiring) newCompleter() *delivery.Completer {
 		Records:    w.records,
 		Handlers:   w.handlers,
 		Tombstones: w.tombstones(),
+		Replies:    w.replies(),
 	}
 }
 
@@ -293,7 +297,7 @@ func (w *wiring) newSource() *consumer.Source {
 		Oversized: w.oversized,
 		Observer:  w.oversized.Attach(w.keeper.Broker),
 		Handlers:  w.handlers,
-		Replies:   &consumer.ReplyWatch{CanPublish: w.shared.Cfg.Publish.Enabled(), Warnings: w.warnings},
+		Replies:   w.newReplyWatch(),
 		Advisor:   w.newAdvisor(),
 		State:     w.sourceState,
 	}

@@ -122,6 +122,8 @@ func (w *wiring) newWorkQueue() *longwork.WorkQueue {
 	}
 
 	connection := w.shared.Pool.Consumer(w.shared.Cfg, broker.WorkQueue(w.cfg.Name).Queue)
+	w.preferToReplies(connection)
+
 	return &longwork.WorkQueue{
 		Cfg:       w.cfg,
 		Loop:      w.loop,

@@ -43,6 +43,10 @@ func (p *Process) listComponents(shared *pipeline.Shared, publisher *publish.Pub
 		}
 	}
 
+	if p.replies != nil {
+		components = append(components, component{untilExit: p.replies.Run, finish: p.replies.Finish})
+	}
+
 	for i, queue := range p.Queues {
 		components = append(components, component{
 			work:       queue.Run,

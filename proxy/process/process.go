@@ -16,6 +16,7 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/base/warning"
+	"rabbitonce/proxy/internal/publish/reply"
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/outbound"
@@ -48,6 +49,7 @@ type Process struct {
 	cleaning    *cleaningWatch
 	depths      *depthCache
 	deadLetters *deadLetterWatch
+	replies     *reply.Sender // nil if no queue has REPLY_TO
 	draining    atomic.Bool
 }
 
@@ -90,6 +92,13 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 
 	shared := p.newShared(publisher)
 	shared.Pool.MakeRoomFor(publisherBroker, log)
+
+	p.replies = reply.NewSender(cfg, registry, log)
+	if p.replies != nil {
+		shared.Replies = p.replies
+		publisherBroker.FreeConnections = p.replies.GiveWay
+	}
+
 	p.deadLetters = newDeadLetterWatch(broker.New(cfg).CountQueues)
 	if err := p.addQueues(shared, metrics); err != nil {
 		return nil, err

@@ -21,8 +21,8 @@ import (
 //     unknown.
 //  5. The connections of the queues, the dead-letter publisher and the tables close, and the last spans are exported.
 //     The broker requeues what is still unacknowledged.
-//  6. The service can still publish for PUBLISH_LINGER. Then the outbox publishes the rows that are due, and the store
-//     stops.
+//  6. The service can still publish for PUBLISH_LINGER. Then the outbox publishes the rows that are due, the last
+//     replies end, and the store stops.
 //  7. Package admin closes the listeners, each after its open requests or a second. SIDECAR_ADDR is last, and a publish
 //     there has its PUBLISH_TIMEOUT, within SHUTDOWN_GRACE. The exit code is 0.
 

@@ -10,6 +10,7 @@ publishTo: []
 secrets:
   RABBITMQ_URL: {name: "", key: RABBITMQ_URL}
   REDIS_URL: {name: "", key: REDIS_URL}
+replyTo: []
 envFrom: []
 env: {}
 tls:

@@ -55,6 +55,9 @@ The sidecar's env list. All sources meet in one map, so no name comes twice: a s
 {{- with $sidecar.forwardBatch -}}
 {{- $_ := set $env "FORWARD_BATCH" . -}}
 {{- end -}}
+{{- with $sidecar.replyTo -}}
+{{- $_ := set $env "REPLY_TO" (join "," .) -}}
+{{- end -}}
 {{- with $sidecar.publishTo -}}
 {{- $_ := set $env "PUBLISH_TO" (join "," .) -}}
 {{- /* A plain sidecar gets SIGTERM together with the service, which may publish until it exits. */ -}}

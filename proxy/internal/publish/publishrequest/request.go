@@ -26,6 +26,12 @@ type request struct {
 	alternativeEncoding string // RabbitMQ-Content-Encoding, the alternative to Content-Encoding
 }
 
+// ReadHeaders sets the AMQP properties and headers of a message that needs no ID.
+func ReadHeaders(header http.Header, message *outbound.Message) error {
+	const generatesKeys = false
+	return readHeaders(header, message, generatesKeys)
+}
+
 // readHeaders sets the message's AMQP properties and headers from HTTP headers.
 func readHeaders(header http.Header, message *outbound.Message, generatesKeys bool) error {
 	byName := map[string][]string{}

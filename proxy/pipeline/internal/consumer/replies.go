@@ -7,16 +7,16 @@ import (
 	"rabbitonce/proxy/internal/base/warning"
 )
 
-// ReplyWatch warns of callers that wait for a reply which the service has no way to publish.
+// ReplyWatch warns of callers that wait for a reply which neither rabbitonce nor the service can publish.
 type ReplyWatch struct {
-	CanPublish bool // PUBLISH_TO is set
-	Warnings   *warning.Board
+	CanReply bool // REPLY_TO or PUBLISH_TO is set
+	Warnings *warning.Board
 
 	warned atomic.Bool
 }
 
 func (w *ReplyWatch) check(d *broker.Delivery) {
-	if d.ReplyTo == "" || w.CanPublish || w.warned.Load() {
+	if d.ReplyTo == "" || w.CanReply || w.warned.Load() {
 		return
 	}
 
@@ -28,7 +28,7 @@ func (w *ReplyWatch) check(d *broker.Delivery) {
 	}
 
 	w.warned.Store(true)
-	w.Warnings.Warn("a message has reply_to, but publishing is off: its caller gets no reply from rabbitonce",
-		"hint", "unless the service replies over its own connection, move such requests to a queue of their own, "+
-			"or set PUBLISH_TO and reply through /publish (docs/publishing.md#replies)")
+	w.Warnings.Warn("a message has reply_to, but REPLY_TO is not set: its caller gets no reply from rabbitonce",
+		"hint", "unless the service replies over its own connection, set REPLY_TO=amq.* and FORWARD_STATUS_DONE=201,204, "+
+			"and answer callers with 201 (docs/replies.md)")
 }

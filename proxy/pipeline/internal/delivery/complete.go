@@ -29,6 +29,7 @@ type Completer struct {
 	Records    *Records
 	Handlers   *Handlers
 	Tombstones Tombstones
+	Replies    Replies // nil without REPLY_TO
 
 	unrecordedSuccesses atomic.Int64 // successes without a claim that are not recorded yet
 }
@@ -47,8 +48,8 @@ func (c *Completer) recordAndAck(a *Attempt, status int) {
 
 	c.Handlers.enter() // a pause or a shutdown now waits until finishSuccess has run
 	c.Records.Store.SucceedAsThen(a.Claim.Lease, m.Success(status), dedup.CallTimeout, func(err error) {
-		// This runs in a goroutine of the store, which must not block on retries, or on a log whose reader has stalled.
-		mayBlock := err != nil || c.Log.Enabled(a.AbortCtx, slog.LevelDebug)
+		// This runs in a goroutine of the store, which must not block on retries, a reply, or a stalled log.
+		mayBlock := err != nil || c.hasCaller(m) || c.Log.Enabled(a.AbortCtx, slog.LevelDebug)
 		if mayBlock {
 			go c.finishSuccess(a, status, err)
 			return
@@ -64,6 +65,8 @@ func (c *Completer) recordAndAck(a *Attempt, status int) {
 // acked anyway: the work is done, and a redelivery would repeat it.
 func (c *Completer) finishSuccess(a *Attempt, status int, writeErr error) {
 	defer c.Handlers.leave()
+
+	c.reply(a) // even after a failed write, because the caller would not outwait the store's outage
 
 	m := a.Message
 	delays := message.StoreBackoff()
@@ -122,6 +125,7 @@ func (c *Completer) ackUnclaimed(a *Attempt, status int) {
 		c.recordLate(a.AbortCtx, m.Key, m.Success(status))
 	}
 
+	c.reply(a)
 	a.close()
 	c.settle(m, message.Ack(message.Done))
 }

@@ -18,6 +18,7 @@
 //   - tombstone.go and lostrecord.go: a copy whose record is gone.
 //   - outages.go and extra_attempt.go: a service that is down behind a proxy.
 //   - unclaimed.go: a request without a claim.
+//   - reply.go: a message whose caller waits for the answer.
 //
-// Features plug in through [Handler], [Resolver], [Outages], [message.Position] and [service.Transport].
+// Features plug in through [Handler], [Resolver], [Outages], [Replies], [message.Position] and [service.Transport].
 package delivery

@@ -23,6 +23,8 @@ type Sender struct {
 	repeatAfter int   // the unknown outcomes with which the attempt has entered Deliverer.repeats
 	admitted    bool  // Outages has admitted the request
 	cause       Cause // how Outages has explained the answer
+
+	answer *forward.Answer // of a success whose message has a caller
 }
 
 // admit fails if the brake, the budget for refusals, other repeats or an outage forbid a POST now. The record already
@@ -88,7 +90,9 @@ func (s *Sender) send(post Post, attemptNumber int, outcomeUnknown bool) forward
 		result = forward.Result{Outcome: forward.Reject, Err: err}
 	} else {
 		a.slot.StartRequest() // counts against FORWARD_RATE
+		request.KeepAnswer = d.Completer.hasCaller(a.Message)
 		result = post(a.AbortCtx, a.Message, request)
+		s.answer = result.Answer
 	}
 
 	cause := d.Outages.Explain(a.DrainCtx, result, began)

@@ -19,6 +19,7 @@ func TestOutboundOnItsOwnBroker(t *testing.T) {
 	t.Run("stuck queue", func(t *testing.T) { outboundStuckQueue(t, broker) })
 	t.Run("routes change", func(t *testing.T) { outboundRoutesChange(t, broker) })
 	t.Run("alarm", func(t *testing.T) { outboundAlarm(t, broker) })
+	t.Run("alarm during replies", func(t *testing.T) { replyDuringAnAlarm(t, broker) })
 	t.Run("chain", func(t *testing.T) { outboundChain(t, broker) })
 }
 

@@ -41,6 +41,7 @@ func TestAReplyThatCannotBePublishedIsAStandingWarning(t *testing.T) {
 		"a named queue":    {replyTo: "replies", warnings: 1},
 		"in a batch":       {settings: "FORWARD_BATCH=10", replyTo: direct, warnings: 1},
 		"publishing is on": {settings: "PUBLISH_TO=amq.default/amq.*", replyTo: direct},
+		"replies are on":   {settings: "REPLY_TO=replies", replyTo: "replies"},
 		"an event":         {},
 		"a Celery task":    {replyTo: "7c4b5a0e-0c8e-3f6b-9d4e-1a2b3c4d5e6f", headers: amqp.Table{"task": "shop.bill"}},
 		"NServiceBus":      {replyTo: "Sales", headers: amqp.Table{"NServiceBus.MessageId": "1"}},

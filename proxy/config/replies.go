@@ -1,0 +1,113 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// replyQueues is the value of REPLY_TO.
+type replyQueues []replyQueue
+
+// replyQueue is one entry of REPLY_TO.
+type replyQueue struct {
+	name      string
+	anyEnding bool
+}
+
+// EnvDecode parses comma-separated queue names, each of which may end in *. It implements envconfig's decoder.
+func (all *replyQueues) EnvDecode(value string) error {
+	*all = nil
+	if value == "" || isMailAddress(value) {
+		return nil
+	}
+
+	for entry := range strings.SplitSeq(value, ",") {
+		entry = strings.TrimSpace(entry)
+		if entry == "" {
+			continue
+		}
+
+		queue, err := parseReplyQueue(entry)
+		if err != nil {
+			return fmt.Errorf("%q %s", entry, err.Error()) // not wrapped: decodeProblem shows only the innermost error
+		}
+		*all = append(*all, queue)
+	}
+
+	if len(*all) == 0 {
+		return errors.New("has no entry: write amq.* for direct reply-to and the queues that the broker names")
+	}
+	return nil
+}
+
+// isMailAddress reports whether a value of REPLY_TO is probably meant for a mailer that shares the environment.
+func isMailAddress(value string) bool { return strings.Contains(value, "@") }
+
+// parseReplyQueue parses one entry, whose name may be percent-encoded.
+func parseReplyQueue(entry string) (replyQueue, error) {
+	if slices.Contains([]string{"true", "false", "on", "off", "yes", "no", "1", "0"}, strings.ToLower(entry)) {
+		return replyQueue{}, errors.New("is not a reply queue: write amq.* to send replies, or leave the variable unset")
+	}
+	if strings.HasPrefix(entry, DefaultExchange+"/") {
+		return replyQueue{}, errors.New("names an exchange: write only the queue, as in amq.*")
+	}
+
+	rawName, anyEnding := strings.CutSuffix(entry, "*")
+	if hasWildcard(rawName) {
+		return replyQueue{}, errors.New("has # or an inner *: only a final * matches any ending, as in amq.*")
+	}
+
+	name, err := url.PathUnescape(rawName)
+	if err != nil || strings.ContainsFunc(entry, unicode.IsSpace) || strings.Contains(entry, ";") {
+		return replyQueue{}, errors.New("has a blank, ; or stray %: separate entries with commas, " +
+			"and percent-encode these characters in a name")
+	}
+	if !isShortString(name) {
+		return replyQueue{}, errors.New("is not a queue name, which is UTF-8 of at most 255 bytes")
+	}
+
+	return replyQueue{name: name, anyEnding: anyEnding}, nil
+}
+
+// Enabled reports whether the service's answers become replies.
+func (all replyQueues) Enabled() bool { return len(all) > 0 }
+
+// Allow reports whether an entry covers the queue.
+func (all replyQueues) Allow(queue string) bool {
+	return slices.ContainsFunc(all, func(entry replyQueue) bool {
+		return queue == entry.name || entry.anyEnding && strings.HasPrefix(queue, entry.name)
+	})
+}
+
+// checkReplies refuses the settings under which a queue with REPLY_TO never has an answer to send.
+func (q *Queue) checkReplies(env *environment) {
+	if value, _ := env.Lookup("REPLY_TO"); isMailAddress(value) {
+		env.warn(env.lastLookup, "seems to be another program's mail address, and is ignored. In a queue's name, write @ as %%40")
+	}
+	if !q.ReplyTo.Enabled() {
+		return
+	}
+
+	const remedy = "unset one of them, or set QUEUE_<NAME>_REPLY_TO only for the queues that have callers"
+	var problems errorList
+	if q.Forward.Batches() {
+		problems.addf("REPLY_TO: cannot be combined with FORWARD_BATCH, because a batch has one answer for all messages: " + remedy)
+	}
+	if q.Forward.LongWork() {
+		problems.addf("REPLY_TO: cannot be combined with FORWARD_WORK_MAX, because a job ends after its answer: " + remedy)
+	}
+	if !q.Forward.AllowsContent() {
+		problems.addf("REPLY_TO: needs an answer with a body, but FORWARD_STATUS_DONE allows none: " +
+			"set FORWARD_STATUS_DONE=201,204, and answer callers with 201")
+	}
+	env.report(problems...)
+
+	if slices.Contains(q.ReplyTo, replyQueue{anyEnding: true}) {
+		env.warn("REPLY_TO", "* lets a publisher have the service's answer written to other programs' queues: "+
+			"list the reply queues, such as amq.*")
+	}
+}

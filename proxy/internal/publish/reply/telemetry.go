@@ -1,0 +1,49 @@
+package reply
+
+import (
+	"log/slog"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"rabbitonce/proxy/internal/base/logthrottle"
+)
+
+// telemetry counts and logs the replies of one queue.
+type telemetry struct {
+	counts   map[Result]prometheus.Counter
+	log      *slog.Logger
+	throttle logthrottle.Throttle // by result
+}
+
+func newCounts() *prometheus.CounterVec {
+	return prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "rabbitonce_replies_total",
+		Help: "Messages with reply_to that are done, by what became of the reply.",
+	}, []string{"queue", "result"})
+}
+
+func newTelemetry(queue string, counts *prometheus.CounterVec, log *slog.Logger) *telemetry {
+	t := &telemetry{counts: map[Result]prometheus.Counter{}, log: log.With("queue", queue)}
+	for _, result := range Results() {
+		t.counts[result] = counts.WithLabelValues(queue, string(result))
+	}
+	return t
+}
+
+// report counts a reply. lost is nil if it was sent.
+func (t *telemetry) report(id, address string, lost *loss) {
+	if lost == nil {
+		t.counts[sent].Inc()
+		return
+	}
+
+	t.counts[lost.result].Inc()
+	if lost.result == noContent { // the service's choice
+		return
+	}
+
+	if suppressed, admitted := t.throttle.AdmitKey(string(lost.result)); admitted {
+		t.log.Warn("a reply failed: the message is done, but its caller may wait in vain",
+			"id", id, "reply_to", address, "result", string(lost.result), "hint", lost.detail, "suppressed", suppressed)
+	}
+}
