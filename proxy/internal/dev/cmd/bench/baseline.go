@@ -17,9 +17,14 @@ func baseline(cfg consumerConfig) error {
 	if err != nil {
 		return err
 	}
+	work := func() error { return postEach(consumer, subscription.Deliveries) }
+	if cfg.replies {
+		work = func() error { return replyToEach(consumer, subscription) }
+	}
+
 	ended := make(chan error, cfg.workers)
 	for range cfg.workers {
-		go func() { ended <- postEach(consumer, subscription.Deliveries) }()
+		go func() { ended <- work() }()
 	}
 	return <-ended
 }

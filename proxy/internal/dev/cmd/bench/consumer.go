@@ -14,12 +14,13 @@ type consumerConfig struct {
 	brokerURL, redisURL, queue, serviceURL string
 	prefix                                 string // of its keys
 	workers, prefetch                      int
+	replies                                bool
 }
 
 func consumerConfigFrom(getenv func(string) string) (consumerConfig, error) {
 	c := consumerConfig{
 		brokerURL: getenv("RABBITMQ_URL"), redisURL: getenv("REDIS_URL"), queue: getenv("QUEUES"), serviceURL: getenv("FORWARD_URL"),
-		prefix: getenv("DEDUP_PREFIX"),
+		prefix: getenv("DEDUP_PREFIX"), replies: getenv("REPLY_TO") != "",
 	}
 	var workersErr, prefetchErr error
 	c.workers, workersErr = positive("FORWARD_CONCURRENCY", getenv)

@@ -42,6 +42,10 @@ var pageTables = []pageTable{
 		{"from publishing to the POST, at 100 a second, with batches", "batch-lone", "", programRabbitonce},
 		{"from publishing to the POST, at 500 a second, while PostgreSQL removes expired records", "cleaning", "PostgreSQL", programRabbitonce},
 		{"from an outbox row's commit to its deletion", "outbox", "no delayed rows", programRabbitonce},
+		{"a call and its reply, with direct reply-to", "call", "direct", programRabbitonce},
+		{"a call and its reply, with direct reply-to, a plain Go consumer", "call", "direct", programBaseline},
+		{"a call and its reply, with a temporary queue", "call", "queue", programRabbitonce},
+		{"a call and its reply, with a temporary queue, a plain Go consumer", "call", "queue", programBaseline},
 	}},
 	{"Dead letters", []measure{commandTime, peak}, []pageRow{
 		{"grouping 100,000", "dead-letters", "100,000", programRabbitonce},

@@ -43,6 +43,7 @@ type load struct {
 	sql         sqlLoad           // the store, unless it is Redis
 	roundTrip   time.Duration     // added to every reply of the store
 	publishing  bool              // the service publishes instead of consuming
+	replyTo     string            // a caller waits there for each reply; "" without callers
 	batch       int               // FORWARD_BATCH
 	php         bool              // the service is php-fpm
 	deadLetters bool              // the messages are dead letters, and a command groups them
@@ -96,7 +97,7 @@ var (
 
 // allScenarios are those with bounds, and then those that show how cost grows.
 func allScenarios() []scenario {
-	return slices.Concat(boundedScenarios(), publishScenarios(), batchScenarios(), deadLetterScenarios(), []scenario{outboxScenario()}, storeScenarios(), growthScenarios())
+	return slices.Concat(boundedScenarios(), publishScenarios(), callScenarios(), batchScenarios(), deadLetterScenarios(), []scenario{outboxScenario()}, storeScenarios(), growthScenarios())
 }
 
 func boundedScenarios() []scenario {

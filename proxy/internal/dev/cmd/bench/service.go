@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"strconv"
@@ -94,6 +95,10 @@ func (s *service) serve(connection net.Conn) {
 				s.work(now)
 			}
 		}
+		if r.hasCaller {
+			_, _ = io.WriteString(connection, answerToCall) // the next read fails too
+			continue
+		}
 		if now.Unix() != second {
 			second = now.Unix()
 			answer = fmt.Appendf(answer[:0], "HTTP/1.1 200 OK\r\nDate: %s\r\nContent-Length: 0\r\n\r\n", now.UTC().Format(http.TimeFormat))
@@ -119,6 +124,7 @@ func (s *service) work(since time.Time) {
 // request is what the service wants to know of one.
 type request struct {
 	post      bool
+	hasCaller bool
 	key       [64]byte // the Idempotency-Key; a longer one is none of ours, and cut
 	keyLength int
 
@@ -150,6 +156,8 @@ func readRequest(from *bufio.Reader) (request, error) {
 		switch {
 		case isHeader(name, "Idempotency-Key"):
 			r.keyLength = copy(r.key[:], value)
+		case isHeader(name, "RabbitMQ-Reply-To"):
+			r.hasCaller = true
 		case isHeader(name, "Delivery-Batch"):
 			batch = true
 		case isHeader(name, "Content-Length"):

@@ -119,6 +119,8 @@ func (s *session) run(ctx context.Context, p program, l load) (result sample, er
 		err = r.relay(ctx)
 	case l.publishing:
 		err = r.publishing(ctx)
+	case l.replyTo != "":
+		err = r.calls(ctx)
 	case l.deadLetters:
 		err = r.groupDeadLetters(ctx)
 	case l.roundTrip > 0:
