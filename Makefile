@@ -175,7 +175,7 @@ examples: $(GOTESTSUM) ## test the example services under crashes; needs root (O
 	@.ci/install examples
 	@.ci/servers frameworks
 	@.ci/python
-	@.ci/install nginx
+	@.ci/install nginx clients
 	@dotnet=$$(.ci/dotnet); DOTNET=$$dotnet ORDERS=$(ORDERS) \
 		$(SERVER_TEST) -tags stacks -parallel 6 -skip '^TestWorker' $(SUITE)/stacks/examples
 

@@ -47,6 +47,9 @@ static class Messages
         });
     }
 
-    static IResult Failure(int status, Exception error) =>
-        Results.Text($"{error.GetType().Name}: {error.Message}", statusCode: status);
+    static IResult Failure(int status, Exception error)
+    {
+        Exception cause = error.GetBaseException(); // a wrapper such as DbUpdateException names none
+        return Results.Text($"{cause.GetType().Name}: {cause.Message}", statusCode: status);
+    }
 }

@@ -7,7 +7,12 @@ import { parseOrder, placeOrder } from './orders.js'; // your work
 const digest = (text) => createHash('sha256').update(text).digest();
 
 /** @type {(error: unknown) => string} */
-const describe = (error) => (error instanceof Error ? `${error.constructor.name}: ${error.message}` : String(error));
+function describe(error) {
+  if (!(error instanceof Error)) return String(error);
+
+  const cause = error instanceof AggregateError ? error.errors[0] : error.cause;
+  return `${error.constructor.name}: ${error.message}` + (cause instanceof Error ? ` (${cause})` : '');
+}
 
 /** @type {express.Router} */
 export const messages = express.Router();
@@ -31,8 +36,7 @@ messages.post('/orders', express.text({ limit: '16mb', type: () => true }), asyn
     response.sendStatus(204);
   } catch (error) {
     console.error(error);
-    if (error instanceof TransactionEnded) response.set('Delivery-Action', 'reject');
-    response.status(500).type('text').send(describe(error));
+    response.status(error instanceof TransactionEnded ? 422 : 500).type('text').send(describe(error));
   }
 });
 

@@ -67,10 +67,8 @@ def answer(task: Task, error: Exception | None) -> HttpResponse:
     if isinstance(error, Reject):
         return failure(429 if error.requeue else 422, error, f"{task.name}: ")
 
-    response = failure(500, error, f"{task.name}: ")
-    if not (task.acks_late and isinstance(error, db.Error)):
-        response["Delivery-Action"] = "reject"  # a worker would not run it again either
-    return response
+    is_retried = task.acks_late and isinstance(error, db.Error)  # a worker would not run any other task again
+    return failure(500 if is_retried else 422, error, f"{task.name}: ")
 
 
 def read_context(request: HttpRequest) -> dict[str, Any]:

@@ -34,10 +34,7 @@ def message_view(view: View) -> View:
             return view(request)
         except Exception as error:
             logging.getLogger(__name__).exception("message failed")
-            response = failure(500, error)
-            if isinstance(error, FailedAfterCommit):
-                response["Delivery-Action"] = "reject"
-            return response
+            return failure(422 if isinstance(error, FailedAfterCommit) else 500, error)
 
     return checked
 

@@ -47,8 +47,7 @@ export class MessagesController {
     } catch (error) {
       // Your exception filters must not choose the status.
       Logger.error(error, MessagesController.name);
-      const cause = error instanceof Error ? `${error.constructor.name}: ${error.message}` : JSON.stringify(error);
-      response.status(error instanceof InvalidMessage ? 422 : 500).type('text').send(cause);
+      response.status(error instanceof InvalidMessage ? 422 : 500).type('text').send(describe(error));
     }
   }
 
@@ -62,6 +61,13 @@ export class MessagesController {
 
     response.sendStatus((await this.database.isUp()) ? 204 : 503);
   }
+}
+
+function describe(error: unknown): string {
+  if (!(error instanceof Error)) return JSON.stringify(error);
+
+  const cause: unknown = error instanceof AggregateError ? error.errors[0] : error.cause;
+  return `${error.constructor.name}: ${error.message}` + (cause instanceof Error ? ` (${cause})` : '');
 }
 
 function hasToken(request: Request): boolean {

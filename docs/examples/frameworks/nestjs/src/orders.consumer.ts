@@ -24,7 +24,8 @@ export class OrdersConsumer {
     try {
       await this.inbox.once(message.properties.messageId, queue, work);
     } catch (error) {
-      const requeue = !(error instanceof InvalidMessage);
+      // Requeue only once: messages that keep failing would fill the prefetch, and stop the queue.
+      const requeue = !(error instanceof InvalidMessage) && !message.fields.redelivered;
       context.getChannelRef().reject(message, requeue);
       throw error;
     }

@@ -16,6 +16,8 @@
 // The tests named TestWorker* run the same jobs under a framework's own worker and under its recipe, and compare the
 // results. They are slow, so only `make workers` runs them.
 //
+// TestCallersGetTheAnswer calls the PHP code of docs/replies.md with pika and amqplib, over FastCGI and HTTP.
+//
 // TestSymfony runs a Symfony application behind php-fpm, without a web server.
 //
 // TestOneInvoiceAnOrder sends ORDERS orders (default 2000) through rabbitonce to all services, while it kills sidecars,

@@ -3,6 +3,7 @@
 package examples
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"os/exec"
@@ -73,20 +74,31 @@ func (r *recipe) testAnswers(t *testing.T) {
 
 // failuresNameTheirCause also tells a malformed message from work that fails to parse something else.
 func (q *recipeQueue) failuresNameTheirCause() {
+	raised := cmp.Or(q.recipe.route.raised, "500")
 	q.Start(q.env)
 
 	q.send(validOrder("throws"))
 	status, answer := q.deadLetter()
-	must.Equal(q, "status for an exception", "500", status)
+	must.Equal(q, "status for an exception", raised, status)
 	must.Contain(q, answer, q.recipe.stack.exception, "the ledger is closed")
 
 	q.send(validOrder("parses"))
-	must.Equal(q, "status for a parse error in the work", "500", q.deadLetterStatus())
+	must.Equal(q, "status for a parse error in the work", raised, q.deadLetterStatus())
 
 	malformed := q.recipe.message(q.Queue, validOrder("malformed"))
 	malformed.Body = []byte("<html>")
 	q.Must(q.Client.Publish(q.Ctx, malformed))
 	must.Equal(q, "status for a malformed message", "422", q.deadLetterStatus())
+}
+
+// wrappersNameTheirCause throws the exception of failuresNameTheirCause inside another, which says nothing of it.
+func (q *recipeQueue) wrappersNameTheirCause() {
+	q.Start(q.env)
+
+	q.send(validOrder("wraps"))
+
+	_, answer := q.deadLetter()
+	must.Contain(q, answer, "the ledger is closed")
 }
 
 // otherRoutesNeedTheirLogin posts to a private path, with the recipe's headers and token.

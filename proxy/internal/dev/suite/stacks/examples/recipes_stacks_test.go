@@ -50,6 +50,8 @@ type route struct {
 	encode  func(order) amqp.Publishing
 	// failures has the dead letter's status for the mistakes that only this route knows.
 	failures map[string]string
+	// raised is the dead letter's status for an ordinary exception, if it is not 500.
+	raised string
 	// old is the consumer that the route replaces, or nil.
 	old *oldConsumer
 	// tests are the route's own. Each gets a new queue.

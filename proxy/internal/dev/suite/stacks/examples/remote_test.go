@@ -8,14 +8,12 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/fixture"
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
@@ -102,19 +100,9 @@ func (q *recipeQueue) migratesAndRollsBack(consumer startConsumer) {
 	q.WantReady(q.Dead, 0)
 }
 
-// callersGetReplies follows the section of docs/publishing.md, which must show this code and these settings.
-func (q *recipeQueue) callersGetReplies(code string, settings ...string) {
-	manual := doctest.Section(q, "docs/publishing.md", "## Replies")
-	must.Contain(q, manual, code)
-	for _, setting := range append(settings, "PUBLISH_TO=amq.default/amq.*") {
-		must.Contain(q, manual, setting)
-		name, value, _ := strings.Cut(setting, "=")
-		q.env[name] = value
-	}
-
-	addr, err := os.ReadFile(filepath.Join(q.recipe.source, sidecarAddrFile))
-	q.Must(err)
-	sidecar := q.Start(q.env, fixture.Env{"DEDUP_MODE": "enforce", "SIDECAR_ADDR": string(addr)})
+// callersGetReplies follows docs/replies.md, which must also show these settings.
+func (q *recipeQueue) callersGetReplies(settings ...string) {
+	sidecar := q.Start(q.env, replySettings(q.T, settings...), fixture.Env{"DEDUP_MODE": "enforce"})
 	sidecar.WaitConsuming()
 
 	for _, id := range []string{"a", "b", "c"} {
@@ -125,17 +113,6 @@ func (q *recipeQueue) callersGetReplies(code string, settings ...string) {
 	sidecar.WaitMetric(`rabbitonce_deliveries_total{outcome="duplicate",queue="{queue}"}`, 1)
 	must.Equal(q, "invoices", "a b c", q.invoices())
 	q.WantReady(q.Dead, 0)
-}
-
-const sidecarAddrFile = "sidecar-addr"
-
-// reserveSidecar returns the variable that tells an application where to reply. It leaves the address in the
-// application's folder, for the test that starts the sidecar.
-func reserveSidecar(t *testing.T, source string) string {
-	t.Helper()
-	addr := reserveAddr(t)
-	must.Succeed(t, os.WriteFile(filepath.Join(source, sidecarAddrFile), []byte(addr), 0o600))
-	return "SIDECAR_URL=http://" + addr
 }
 
 func (q *recipeQueue) publishRemotely(ids ...string) {

@@ -18,6 +18,7 @@ var celeryRoute = route{
 	envFile:  "celery.env",
 	encode:   order.asCeleryTask,
 	failures: map[string]string{"ignored": "422"},
+	raised:   "422",
 	tests: map[string]func(*recipeQueue){
 		"old consumer":       (*recipeQueue).sharesInboxWithCelery,
 		"worker rejects":     (*recipeQueue).celeryWorkerDeadLettersAnInvalidOrder,

@@ -64,7 +64,8 @@ func (q *recipeQueue) failedOnCommitIsNotRetried() {
 
 	q.send(validOrder("follow-up"))
 
-	_, answer := q.deadLetter()
+	status, answer := q.deadLetter()
+	must.Equal(q, "status", "422", status)
 	must.Contain(q, answer, "FailedAfterCommit", "ZeroDivisionError")
 	must.Equal(q, "invoices", "follow-up", q.invoices())
 }

@@ -11,6 +11,7 @@ var expressStack = stack{
 		app.use((request, response, next) => existsSync(process.env.HOME + '/login') ? response.send('<html>Log in') : next());`},
 	mistakes: []insertion{{"orders.js", "await db.query", `
 		if (order.orderId === 'throws') throw new (class LedgerError extends Error {})('the ledger is closed');
+		if (order.orderId === 'wraps') throw new AggregateError([new Error('the ledger is closed')]);
 		if (order.orderId === 'parses') JSON.parse('<html>');
 		if (/^(COMMIT|ROLLBACK)/.test(order.orderId)) return db.query(order.orderId);
 		if (order.orderId === 'swallowed') return db.query('bad').catch(() => {});`}},
@@ -19,7 +20,10 @@ var expressStack = stack{
 	routes: []route{{
 		name:   "express",
 		encode: order.asJSON,
-		tests:  map[string]func(*recipeQueue){"own transaction": (*recipeQueue).endedTransactionIsNotRetried},
+		tests: map[string]func(*recipeQueue){
+			"own transaction": (*recipeQueue).endedTransactionIsNotRetried,
+			"wrapper":         (*recipeQueue).wrappersNameTheirCause,
+		},
 	}},
 }
 
@@ -31,7 +35,8 @@ func (q *recipeQueue) endedTransactionIsNotRetried() {
 	for _, sql := range []string{"ROLLBACK", "ROLLBACK;BEGIN", "COMMIT", "COMMIT;SELECT(1/0)"} {
 		q.send(validOrder(sql))
 
-		_, answer := q.deadLetter()
+		status, answer := q.deadLetter()
+		must.Equal(q, "status", "422", status)
 		must.Contain(q, answer, "TransactionEnded")
 	}
 }

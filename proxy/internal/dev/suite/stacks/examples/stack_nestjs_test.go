@@ -17,10 +17,9 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
-const (
-	nestWork  = "await this.inbox.once(request.get('Idempotency-Key'), request.get('RabbitMQ-Queue')!, work)"
-	nestReply = "await reply(request, " + nestWork + ")"
-)
+// nestAnswer is what docs/replies.md replaces in the route.
+const nestAnswer = `await this.inbox.once(request.get('Idempotency-Key'), request.get('RabbitMQ-Queue')!, work);
+      response.sendStatus(204);`
 
 var nestStack = stack{
 	language: language{"nestjs", runNest},
@@ -38,7 +37,6 @@ var nestStack = stack{
 		{"src/app.module.ts", "OrdersConsumer]", "Admin, Enhanced, Remote,"},
 		{"src/orders.service.ts", "export interface", "import { runJob } from './jobs.js';"},
 		{"src/orders.service.ts", "}\n\n  async refund", "await runJob(db, order.orderId);"},
-		{"src/messages.controller.ts", "type Packet", "import { reply } from './reply.js';"},
 		{"src/messages.controller.ts", "type Packet", "import { defer } from 'rxjs';"},
 		{"src/messages.controller.ts", "default:", `
 		case 'order.observed':
@@ -60,7 +58,8 @@ var nestStack = stack{
 			"enhancers":      (*recipeQueue).nestRefusesEnhancers,
 			"observable":     (*recipeQueue).nestAwaitsAnObservable,
 			"shared pattern": (*recipeQueue).nestRefusesASharedPattern,
-			"replies":        func(q *recipeQueue) { q.callersGetReplies(nestReply, "DEDUP_ON_CONFLICT=duplicate") },
+			"replies":        func(q *recipeQueue) { q.callersGetReplies("DEDUP_ON_CONFLICT=duplicate") },
+			"wrapper":        (*recipeQueue).wrappersNameTheirCause,
 		},
 	}},
 }
@@ -73,8 +72,8 @@ func TestWorkerNestJS(t *testing.T) {
 
 	t.Run("books", func(t *testing.T) {
 		const books = "flaky=1 plain=1 refund=-1 unawaited=1"
-		jobs := strings.Fields("plain refund flaky unawaited invalid object unknown")
-		r.newQueue(t).booksAgree(startNestConsumer, jobs, books, "invalid", "object", "unknown")
+		jobs := strings.Fields("plain refund flaky unawaited invalid object throws unknown")
+		r.newQueue(t).booksAgree(startNestConsumer, jobs, books, "invalid", "object", "throws", "unknown")
 	})
 }
 
@@ -138,11 +137,11 @@ func (o order) asNestEvent() amqp.Publishing {
 	return amqp.Publishing{MessageId: o.messageID, Body: body}
 }
 
-// runNest builds the example with the files of testdata, and with the reply of docs/publishing.md.
+// runNest builds the example with the files of testdata, and with the reply of docs/replies.md.
 func runNest(t *testing.T, source, _ string) (string, []string) {
 	t.Helper()
 	must.Succeed(t, os.CopyFS(filepath.Join(source, "src"), os.DirFS("testdata/nestjs")))
-	rewrite(t, filepath.Join(source, "src/messages.controller.ts"), nestWork, nestReply)
+	rewrite(t, filepath.Join(source, "src/messages.controller.ts"), nestAnswer, replyCode(t, "ts"))
 
 	build(t, source, "npm", "install", "--prefer-offline", "--no-audit", "--no-fund")
 
@@ -150,6 +149,6 @@ func runNest(t *testing.T, source, _ string) (string, []string) {
 	compile := testkit.InFrameworks(t, source, "node", "node_modules/.bin/tsc")
 	build(t, source, compile[0], compile[1:]...)
 
-	variables := []string{reserveSidecar(t, source), "RABBITMQ_URL=" + shared.Broker.URL}
+	variables := []string{"RABBITMQ_URL=" + shared.Broker.URL}
 	return "env", append(variables, testkit.InFrameworks(t, source, "node", "out/main.js")...)
 }

@@ -18,7 +18,7 @@ import (
 
 const (
 	springSources = "src/main/java/shop/"
-	springReply   = "Replies.send(headers, converter, listener.onCheckout(checkout, id, queue));"
+	springReply   = "/* the code of docs/replies.md */"
 	cheapJVM      = "JAVA_TOOL_OPTIONS=-Xmx384m -XX:+UseSerialGC -XX:TieredStopAtLevel=1"
 	reactor       = "<dependency><groupId>io.projectreactor</groupId><artifactId>reactor-core</artifactId></dependency>"
 )
@@ -83,7 +83,8 @@ var springStack = stack{
 			"unfit methods": (*recipeQueue).springRefusesUnfitMethods,
 			"container":     (*recipeQueue).springRefusesAnUnfitContainer,
 			"batch":         (*recipeQueue).springRefusesABatch,
-			"replies":       func(q *recipeQueue) { q.callersGetReplies(springReply) },
+			"replies":       func(q *recipeQueue) { q.callersGetReplies() },
+			"unreadable":    (*recipeQueue).springSaysWhyAMessageIsUnreadable,
 		},
 	}},
 }
@@ -137,6 +138,26 @@ func (q *recipeQueue) springInfersThePayloadType() {
 	must.Equal(q, "invoices", "foreign untyped", q.invoices())
 }
 
+func (q *recipeQueue) springSaysWhyAMessageIsUnreadable() {
+	q.Start(q.env)
+
+	for _, c := range []struct{ class, body, cause string }{
+		{"shop.Order", "<html>", "Unexpected character"},
+		{"shop.Order", `{"amount":"12,50"}`, "12,50"},
+		{"evil.Order", "{}", "trusted packages"},
+		{"shop.Missing", "{}", "ClassNotFoundException"},
+	} {
+		message := validOrder(c.cause).asSpringMessage()
+		message.Headers["__TypeId__"] = c.class
+		message.Body = []byte(c.body)
+		q.Must(q.Client.PublishTo(q.Ctx, q.Queue, message))
+
+		status, answer := q.deadLetter()
+		must.Equal(q, "status", "422", status)
+		must.Contain(q, answer, c.cause)
+	}
+}
+
 func (q *recipeQueue) springRefusesABatch() {
 	q.Start(q.env)
 	q.publishRemotely("batch")
@@ -180,6 +201,8 @@ func springBoot(changes ...func(t *testing.T, source string)) language {
 		sources := filepath.Join(source, springSources)
 		must.Succeed(t, os.CopyFS(sources, os.DirFS("testdata/spring")))
 
+		rewrite(t, filepath.Join(sources, "MessageController.java"), springReply, replyCode(t, "java"))
+
 		listener := filepath.Join(sources, "OrderListener.java")
 		rewrite(t, listener, "orders.place(order)", "work(order)")
 		rewrite(t, listener, "@RabbitListener(", `@RabbitListener(autoStartup = "false", `)
@@ -195,7 +218,7 @@ func springBoot(changes ...func(t *testing.T, source string)) language {
 		classPath := filepath.Join(source, "target/classes") + ":" + string(libraries)
 
 		return "env", []string{
-			cheapJVM, reserveSidecar(t, source), "java", "-cp", classPath, "shop.Application",
+			cheapJVM, "java", "-cp", classPath, "shop.Application",
 			"--spring.rabbitmq.addresses=" + strings.TrimSuffix(shared.Broker.URL, "/"),
 			"--spring.jackson.property-naming-strategy=SNAKE_CASE", // the web's mapper differs from the listener's
 			"--spring.datasource.hikari.maximum-pool-size=5",
@@ -220,7 +243,5 @@ func onBoot3(t *testing.T, source string) {
 	sources := filepath.Join(source, springSources)
 	rewrite(t, filepath.Join(sources, "Application.java"), "JacksonJson", "Jackson2Json")
 	rewrite(t, filepath.Join(sources, "Remote.java"), ".message()", ".getMessage()")
-	for _, file := range []string{"Replies.java", "Jobs.java"} {
-		rewrite(t, filepath.Join(sources, file), "tools.jackson", "com.fasterxml.jackson")
-	}
+	rewrite(t, filepath.Join(sources, "Jobs.java"), "tools.jackson", "com.fasterxml.jackson")
 }

@@ -69,13 +69,13 @@ func TestWorkerCelery(t *testing.T) {
 		}
 		slices.Sort(causes)
 		must.Equal(t, "dead letters", []string{
+			`422 shop.jobs.bad_query: ProgrammingError: syntax error at or near "bad"`,
 			"422 shop.jobs.never_stops: TimeLimitError: stopped by its time limit of 3 s",
 			"422 shop.jobs.note: expired",
 			"422 shop.jobs.note: revoked by its stamp batch=july",
+			"422 shop.jobs.raises: LookupError: the ledger is closed",
 			"422 shop.jobs.rejects: Reject: ('no such customer', False)",
 			"422 shop.jobs.swallows_everything: TimeLimitError: stopped by its time limit of 1 s",
-			`500 shop.jobs.bad_query: ProgrammingError: syntax error at or near "bad"`,
-			"500 shop.jobs.raises: LookupError: the ledger is closed",
 		}, causes)
 		q.wantCeleryBooks(celeryBooks...)
 		q.NoDeadLetters()

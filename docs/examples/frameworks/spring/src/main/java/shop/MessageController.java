@@ -8,6 +8,7 @@ import org.springframework.amqp.*;
 import org.springframework.amqp.core.*;
 import org.springframework.amqp.support.converter.MessageConverter;
 import org.springframework.beans.factory.annotation.Value;
+import org.springframework.core.NestedExceptionUtils;
 import org.springframework.http.*;
 import org.springframework.web.bind.annotation.*;
 
@@ -37,7 +38,7 @@ public class MessageController {
     }
 
     @PostMapping("/orders")
-    public ResponseEntity<Void> orders(@RequestHeader HttpHeaders headers, InputStream body) {
+    public ResponseEntity<byte[]> orders(@RequestHeader HttpHeaders headers, InputStream body) {
         String id = headers.getFirst("Idempotency-Key");
         String queue = headers.getFirst("RabbitMQ-Queue");
         Object payload = read(headers, body, null);
@@ -75,7 +76,8 @@ public class MessageController {
     @ExceptionHandler // takes precedence over your @ControllerAdvice, and over Boot's /error
     public ResponseEntity<String> failed(Exception error) {
         LoggerFactory.getLogger(getClass()).warn("message failed", error);
-        return ResponseEntity.status(statusOf(error)).contentType(MediaType.TEXT_PLAIN).body(error.toString());
+        Throwable cause = error.getMessage() == null ? NestedExceptionUtils.getMostSpecificCause(error) : error;
+        return ResponseEntity.status(statusOf(error)).contentType(MediaType.TEXT_PLAIN).body(cause.toString());
     }
 
     private static int statusOf(Throwable error) {

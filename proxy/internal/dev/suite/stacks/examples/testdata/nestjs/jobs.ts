@@ -11,6 +11,8 @@ export async function runJob(db: EntityManager, id: string): Promise<void> {
   switch (id) {
     case 'throws':
       throw new LedgerError('the ledger is closed');
+    case 'wraps':
+      throw new TypeError('fetch failed', { cause: new LedgerError('the ledger is closed') });
     case 'conflict':
       throw new ConflictException();
     case 'parses':
