@@ -15,6 +15,7 @@ SCENARIO ?= .
 SCHEDULES ?= 100000
 MUTATION ?= .
 ROUNDS ?= 9
+RUNS ?= 10
 ORDERS ?= 2000
 FAULTS_SECONDS ?= 300
 
@@ -233,6 +234,11 @@ identity: $(GOTESTSUM) ## test shared IDs with an inbox, idempotency libraries a
 	@.ci/install
 	@.ci/install examples
 	@$(SERVER_TEST) -tags stacks $(CHOSEN) $(SUITE)/stacks/identity
+
+verdicts: $(GOTESTSUM) ## check that verify's verdicts hold on a busy machine (RUNS=10)
+	@.ci/install
+	@.ci/install databases
+	@$(SERVER_TEST) -tags e2e,long -run '^TestVerdicts' $(SUITE)/servers/verify -verify.runs=$(RUNS)
 
 records: ## compare all stores on random histories (SEQUENCES=10000)
 	@.ci/install redis

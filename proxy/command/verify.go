@@ -26,7 +26,7 @@ NEVER USE IT ON PRODUCTION: it leaves rows behind, adds triggers while it runs, 
   rabbitonce verify --url http://127.0.0.1:8080/orders --body order.json \
       --database postgres://app@127.0.0.1/shop_test --disposable shop_test --work orders,accounts
 
-The FORWARD_ settings apply, except for those that name a server.
+The FORWARD_ settings apply, except for those that name a server. Put a token into FORWARD_HEADERS.
 Exit code 0 if it passed; 1 for a flaw; 2 if it could not start; 3 for an open question or a trial that could not run.`,
 		setup: func(flags *flag.FlagSet) action {
 			var options verify.Options
@@ -37,6 +37,7 @@ Exit code 0 if it passed; 1 for a flaw; 2 if it could not start; 3 for an open q
 			return func(ctx context.Context, c *invocation) error {
 				ctx, stop := c.untilSignal(ctx)
 				defer stop()
+				c.host.SurviveClosedOutput() // after "| head", the triggers must still be removed
 
 				options.Environ = c.environ
 				if *cleanUp {
@@ -66,7 +67,7 @@ func declareVerifyFlags(flags *flag.FlagSet, o *verify.Options) {
 }
 
 func declareVerifyMessageFlags(flags *flag.FlagSet, o *verify.Options) {
-	flags.Func("body", "a `FILE` with a valid message; {n} becomes a new number for each", readFileInto(&o.Body))
+	flags.Func("body", "a `FILE` with a valid message; {n} and {uuid} are new for each", readFileInto(&o.Body))
 	flags.Func("failing-body", "a `FILE` with a message whose work throws", readFileInto(&o.FailingBody))
 
 	flags.StringVar(&o.Queue, "queue", "", "the queue's `NAME` (default: the first of QUEUES, or verify)")
@@ -75,7 +76,7 @@ func declareVerifyMessageFlags(flags *flag.FlagSet, o *verify.Options) {
 	flags.StringVar(&o.ContentType, "content-type", "", "the messages' content `TYPE` (default: FORWARD_CONTENT_TYPE)")
 
 	o.Headers = map[string]string{}
-	flags.Func("header", "a message header as `'NAME: VALUE'`; may be repeated", func(header string) error {
+	flags.Func("header", "a message header, not an HTTP one, as `'NAME: VALUE'`; repeatable", func(header string) error {
 		end := strings.IndexAny(header, ":=")
 		if end < 1 {
 			return errors.New("write 'NAME: VALUE'")
@@ -117,7 +118,7 @@ func runVerify(ctx context.Context, c *invocation, options verify.Options) error
 		return answer.Usagef("%v", err) // exit code 1 is for flaws alone
 	}
 
-	if err := c.printResult(report, report.Summary()); err != nil {
+	if err := c.printResult(report, report.Summary()); err != nil && !isClosedOutput(err) {
 		return err
 	}
 	if err := report.Err(); err != nil {

@@ -8,6 +8,7 @@ const (
 
 	noInbox           cause = "no-inbox"
 	refusesDuplicate  cause = "refuses-duplicate"
+	changesColumns    cause = "changes-columns"
 	skipsRedeliveries cause = "skips-redeliveries"
 	keysElsewhere     cause = "keys-elsewhere"
 	comparesBodies    cause = "compares-bodies"
@@ -20,6 +21,7 @@ const (
 	confirmsRunningWork cause = "confirms-running-work"
 	outlivesClaim       cause = "outlives-claim"
 	lostUpdate          cause = "lost-update"
+	rowsNotShared       cause = "rows-not-shared"
 	needsOneReplica     cause = "needs-one-replica"
 	sharesTransactions  cause = "shares-transactions"
 
@@ -34,6 +36,8 @@ const (
 	neverRetried           cause = "never-retried"
 	claimMayExpire         cause = "claim-may-expire"
 	staysBroken            cause = "stays-broken"
+
+	seenOnce cause = "seen-once"
 )
 
 // explanation tells a reader about a cause.
@@ -70,6 +74,12 @@ var explanations = map[cause]explanation{
 		cost:   "the message is stuck or becomes a dead letter, although its work is done",
 		remedy: "answer 204 if the key is already stored. To rabbitonce, 409 means \"try again later\"",
 	},
+	changesColumns: {
+		title: "a duplicate changes columns of the work",
+		cost:  "work is done twice if such a column holds a counter, a date or a list",
+		remedy: "if the change is work, put it behind the duplicate check, in the same transaction. If it is harmless, " +
+			"give these names to --ignore",
+	},
 	skipsRedeliveries: {
 		title: "every repeated request is taken for a duplicate",
 		cost:  costLost,
@@ -99,9 +109,10 @@ var explanations = map[cause]explanation{
 		remedy: remedyColumn,
 	},
 	storesEmptyKey: {
-		title:  "messages without a key are taken for duplicates",
-		cost:   costLost,
-		remedy: "if the header Idempotency-Key is missing, answer 422, or do the work without storing a key",
+		title: "messages without a key are taken for duplicates",
+		cost: "work is lost with DEDUP_MODE=observe or DEDUP_ON_MISSING_ID=forward. Under other settings, rabbitonce " +
+			"sends no such message",
+		remedy: "if the header Idempotency-Key is missing or empty, answer 422, or do the work without storing a key",
 	},
 	ignoresQueue: {
 		title:  "a key from another queue is taken for a duplicate",
@@ -132,6 +143,12 @@ var explanations = map[cause]explanation{
 		title:  "of two messages that run at once, one loses its work",
 		cost:   costLost,
 		remedy: remedyUpdate,
+	},
+	rowsNotShared: {
+		title: "not tested, because the messages share no row, but a lost update is likely",
+		cost:  "work is lost if two messages for one row run at once, unless another lock keeps them apart",
+		remedy: remedyShareRow + ", and run verify again. If they cannot, add --skip neighbours. To mend it, " +
+			remedyUpdate,
 	},
 	needsOneReplica: {
 		title:  "the handler is safe only with one message at a time",
@@ -219,5 +236,11 @@ var explanations = map[cause]explanation{
 		cost:  "the queue is stuck until the service is restarted",
 		remedy: "roll back and return the connection after every error, and replace a broken one. " +
 			"Restart the service now",
+	},
+
+	seenOnce: {
+		title:  "the result was wrong once, but not when the step was repeated",
+		cost:   "if nothing else has written to the database, the handler has a flaw that depends on timing",
+		remedy: "keep other requests and jobs away from the service and its database, and run verify again",
 	},
 }

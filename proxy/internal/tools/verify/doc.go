@@ -6,7 +6,8 @@
 // one cause become one problem of the report (causes.go, report.go).
 //
 // A false alarm is the worst result, and a pass for what was not tested is the next. So only the tables of --work can
-// fail a handler, undisturbed messages must confirm the first flaw, and all doubt becomes an open question.
+// fail a handler, what another writer changes is left out (writers.go), undisturbed messages and a second attempt must
+// confirm the first flaw (confirm.go), and all doubt becomes an open question.
 //
 // Only requests run on other goroutines. They end with their trial.
 package verify

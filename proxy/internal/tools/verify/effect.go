@@ -15,6 +15,9 @@ import (
 // tolerance is the share of one message's effect that may be due to the rounding of floating-point columns.
 const tolerance = 0.01
 
+// leastDateStep is by how many seconds a message must move a date for that to be work, and not the time of an update.
+const leastDateStep = 60 * 60
+
 // effect is what one message changes.
 type effect testdb.Reading
 
@@ -26,6 +29,13 @@ func commonEffect(first, second testdb.Reading) effect {
 			common[measure] = change
 		}
 	}
+
+	// Dates count only where a message moves them, as when it extends a subscription.
+	growing := common.growingTables()
+	maps.DeleteFunc(common, func(m testdb.Measure, change *big.Rat) bool {
+		seconds, _ := change.Float64()
+		return m.Kind == testdb.Dates && (math.Abs(seconds) < leastDateStep || slices.Contains(growing, m.Table))
+	})
 
 	// A spread is hard to explain, and needed only where the sum stays as it is.
 	for sum := range first {
@@ -62,6 +72,19 @@ func (e effect) growingTables() (tables []*testdb.Table) {
 	return tables
 }
 
+// amounts returns the columns of a table whose numbers or dates each message changes.
+func (e effect) amounts(table *testdb.Table) (columns []string) {
+	for measure := range e.in(table) {
+		if measure.Kind == testdb.Sum || isOpaque(measure) {
+			columns = append(columns, measure.Column)
+		}
+	}
+	return columns
+}
+
+// isOpaque reports whether the value of a measure would mean nothing to a reader.
+func isOpaque(m testdb.Measure) bool { return m.Kind == testdb.Spread || m.Kind == testdb.Dates }
+
 // usesUp reports whether each message takes from something, such as a stock, that can run out.
 func (e effect) usesUp() bool {
 	for measure, change := range e {
@@ -77,7 +100,7 @@ func (e effect) String() string {
 	var parts []string
 	for _, table := range testdb.Reading(e).Tables() {
 		measure := e.in(table).measures()[0]
-		if measure.Kind == testdb.Spread {
+		if isOpaque(measure) {
 			parts = append(parts, measure.String())
 		} else {
 			parts = append(parts, fmt.Sprintf("%s by %s", measure, signed(e[measure])))
@@ -109,7 +132,7 @@ func (e effect) deviations(changes testdb.Reading, messages int) (found []deviat
 }
 
 func (d deviation) String() string {
-	if d.measure.Kind == testdb.Spread {
+	if isOpaque(d.measure) {
 		return fmt.Sprintf("%s are not as after undisturbed messages", d.measure)
 	}
 	return fmt.Sprintf("%s changed by %s instead of %s", d.measure, signed(d.got), signed(d.want))

@@ -3,6 +3,7 @@ package verify
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,8 +16,8 @@ import (
 )
 
 const (
-	// maxWorkRows is the size above which a work table does not look like test data.
-	maxWorkRows = 10_000
+	// maxRows is the size above which a table does not look like test data.
+	maxRows = 10_000
 	// quietTime is how long the database is watched for other writers.
 	quietTime = 2 * time.Second
 )
@@ -56,7 +57,7 @@ func (r *run) chooseTables(ctx context.Context) error {
 	ignored := map[*testdb.Table]bool{}
 	for _, name := range r.options.Ignore {
 		table, err := findTable(tables, name)
-		if err != nil && ignoreColumn(tables, name) {
+		if err != nil && (ignoreColumn(tables, name) || ignoreColumn(tables, unquote(name))) {
 			continue
 		}
 		if err != nil {
@@ -83,8 +84,25 @@ func ignoreColumn(tables []*testdb.Table, name string) bool {
 	return err == nil && table.IgnoreColumn(name[dot+1:])
 }
 
-// findTable returns the table with a name of the form TABLE or SCHEMA.TABLE.
+// findTable returns the table with a name of the form TABLE or SCHEMA.TABLE, whose parts may be quoted as in SQL.
 func findTable(tables []*testdb.Table, name string) (*testdb.Table, error) {
+	if table, err := findBareName(tables, name); err == nil {
+		return table, nil
+	}
+	return findBareName(tables, unquote(name))
+}
+
+var quotedName = regexp.MustCompile(`"(?:[^"]|"")+"|` + "`(?:[^`]|``)+`")
+
+// unquote removes the quotes of PostgreSQL and of MariaDB from the parts of a name.
+func unquote(name string) string {
+	return quotedName.ReplaceAllStringFunc(name, func(part string) string {
+		quote, inner := part[:1], part[1:len(part)-1]
+		return strings.ReplaceAll(inner, quote+quote, quote)
+	})
+}
+
+func findBareName(tables []*testdb.Table, name string) (*testdb.Table, error) {
 	const tooDistant = 3
 
 	var named, similar []*testdb.Table
@@ -130,18 +148,27 @@ func (r *run) refuseHiddenRows(context.Context) error {
 	return nil
 }
 
+// refuseLargeTables includes the other tables, because the work tables of a new feature are small in production too.
 func (r *run) refuseLargeTables(ctx context.Context) error {
-	for _, table := range r.work {
-		large, err := r.db.HasMoreRows(ctx, table, maxWorkRows)
+	var large []*testdb.Table
+	for _, table := range slices.Concat(r.work, r.others) {
+		isLarge, err := r.db.HasMoreRows(ctx, table, maxRows)
 		if err != nil {
 			return fmt.Errorf("read %s: %w", table, err)
 		}
-		if large {
-			return fmt.Errorf("%s has more than %s rows, so this may be production: use a fresh test database",
-				table, format.Number(maxWorkRows))
+		if isLarge {
+			large = append(large, table)
 		}
 	}
-	return nil
+	if len(large) == 0 {
+		return nil
+	}
+
+	remedy := "use a fresh test database"
+	if !r.isWork(large[0]) {
+		remedy += ". If this is one, with large fixtures, add --ignore " + tableList(large)
+	}
+	return fmt.Errorf("%s has more than %s rows, so this may be production: %s", large[0], format.Number(maxRows), remedy)
 }
 
 func (r *run) refuseOtherWriters(ctx context.Context) error {
@@ -159,7 +186,8 @@ func (r *run) refuseOtherWriters(ctx context.Context) error {
 
 	if changed := after.Since(before).Tables(); len(changed) > 0 {
 		return fmt.Errorf("something else writes to %s, so this may be production: use a database of its own, "+
-			"and stop consumers and scheduled jobs. Name tables of logs or sessions in --ignore", tableList(changed))
+			"and stop consumers and scheduled jobs. Name tables of logs or sessions in --ignore, and the columns "+
+			"that a relay sets as TABLE.COLUMN", tableList(changed))
 	}
 	return nil
 }

@@ -64,14 +64,17 @@ func (r *run) observeFor(ctx context.Context, limit time.Duration, s sample, mes
 	var changes testdb.Reading
 	_, err := poll(ctx, limit, func() (_ bool, err error) {
 		changes, err = r.changes(ctx, s)
-		missing := slices.ContainsFunc(r.workDeviations(changes, messages), func(d deviation) bool { return !d.excess })
-		return !missing, err
+		return len(r.missingWork(changes, messages)) == 0, err
 	})
 	return changes, err
 }
 
 func (r *run) workDeviations(changes testdb.Reading, messages int) []deviation {
 	return r.effect.in(r.work...).deviations(changes, messages)
+}
+
+func (r *run) missingWork(changes testdb.Reading, messages int) []deviation {
+	return slices.DeleteFunc(r.workDeviations(changes, messages), func(d deviation) bool { return d.excess })
 }
 
 // suspicion says what a step did, and which cause each bad result would point to.
@@ -138,7 +141,8 @@ var (
 	errStopped = errors.New("undisturbed messages no longer work as at the start")
 )
 
-const remedyStopped = "if a stock, balance or rate limit has run out, raise it. Otherwise see the service's log"
+const remedyStopped = "if a stock, balance or rate limit has run out, raise it. Otherwise stop other requests and " +
+	"jobs, and see the service's log"
 
 // stoppedError takes an undisturbed message that has failed.
 func (r *run) stoppedError(m *message) error {
@@ -148,9 +152,12 @@ func (r *run) stoppedError(m *message) error {
 	return fmt.Errorf("%w: one got %s: %s", errStopped, r.service.describe(m.result), remedyStopped)
 }
 
-// confirmEffect guards against a false alarm. It sends undisturbed messages, and drops the measures in which these
-// deviate too, such as a stored minute or process ID.
+// confirmEffect guards against a false alarm. It looks for other writers. Then it sends undisturbed messages, and
+// drops the measures in which these deviate too, such as a stored minute or process ID.
 func (r *run) confirmEffect(ctx context.Context) error {
+	if err := r.excludeOtherWriters(ctx); err != nil {
+		return err
+	}
 	if r.report.has(levelFail) {
 		return nil
 	}
@@ -170,6 +177,9 @@ func (r *run) confirmEffect(ctx context.Context) error {
 		}
 		changes, err := r.observe(ctx, s, len(s.messages))
 		if err != nil || r.lacksKeys(changes, len(s.messages)) {
+			return err
+		}
+		if err := r.excludeOtherWriters(ctx); err != nil {
 			return err
 		}
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"rabbitonce/forward"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/internal/tools/verify/testdb"
 )
@@ -27,11 +26,7 @@ func (r *run) learnEffect(ctx context.Context) error {
 	}
 	r.latency = 0 // the first request has warmed the service up
 
-	m, err := r.newMessage(ctx)
-	if err != nil {
-		return err
-	}
-	second, err := r.sendSample(ctx, m)
+	second, err := r.sendSample(ctx, nil)
 	if err != nil {
 		return err
 	}
@@ -40,19 +35,15 @@ func (r *run) learnEffect(ctx context.Context) error {
 	if err := backoff.Sleep(ctx, time.Second-settleTime); err != nil {
 		return err
 	}
-	m, err = r.newMessage(ctx)
-	if err != nil {
-		return err
-	}
-	third, err := r.sendSample(ctx, m.redelivery())
+	third, err := r.sendSample(ctx, func(m *message) { *m = *m.redelivery() })
 	if err != nil {
 		return err
 	}
 
-	if r.touchesWork(second) && !r.touchesWork(third) {
+	if r.touchesWork(second.changes) && !r.touchesWork(third.changes) {
 		return r.explainSkippedRedelivery(ctx, second)
 	}
-	return r.adoptEffect(ctx, second, third, m.key)
+	return r.adoptEffect(ctx, second, third)
 }
 
 func (r *run) touchesWork(changes testdb.Reading) bool {
@@ -61,54 +52,80 @@ func (r *run) touchesWork(changes testdb.Reading) bool {
 
 // sendFirstSample stops the run after one message if that does not reach the work tables.
 func (r *run) sendFirstSample(ctx context.Context) error {
-	m, err := r.newMessage(ctx)
-	if err != nil {
-		return err
-	}
-	changes, err := r.sendSample(ctx, m)
+	first, err := r.sendSample(ctx, nil)
 
 	switch {
 	case err != nil:
 		return err
-	case len(changes) == 0:
-		return fmt.Errorf("the first message got %s, but changed nothing in this database: check that the service "+
+	case len(first.changes) == 0:
+		return fmt.Errorf("the first message got %s, but changed nothing in this database: %scheck that the service "+
 			"uses it and commits, and that --url reaches the handler. Put {n} into the IDs of --body, and use --setup "+
-			"if the work needs a row", r.service.describe(m.result))
-	case !r.touchesWork(changes):
-		return fmt.Errorf("the first message changed %s, but no table of --work: correct --work, put {n} into the "+
-			"IDs of --body, or use --setup if the work needs a row", tableList(changes.Tables()))
+			"if the work needs a row", r.service.describe(first.message.result), r.options.placeholderRemedy())
+	case !r.touchesWork(first.changes):
+		return fmt.Errorf("the first message changed %s, but no table of --work: %scorrect --work, put {n} into the "+
+			"IDs of --body, or use --setup if the work needs a row",
+			tableList(first.changes.Tables()), r.options.placeholderRemedy())
 	}
 	return nil
 }
 
 // explainSkippedRedelivery goes on after the third sample has had no effect. If a plain message has one, the handler
 // takes every redelivery for a duplicate.
-func (r *run) explainSkippedRedelivery(ctx context.Context, second testdb.Reading) error {
-	m, err := r.newMessage(ctx)
+func (r *run) explainSkippedRedelivery(ctx context.Context, second observation) error {
+	fourth, err := r.sendSample(ctx, func(m *message) { m.toSecond = true })
 	if err != nil {
 		return err
 	}
-	m.toSecond = true
-
-	fourth, err := r.sendSample(ctx, m)
-	if err != nil {
-		return err
-	}
-	if r.service.hasSecond() && !r.touchesWork(fourth) {
+	if r.service.hasSecond() && !r.touchesWork(fourth.changes) {
 		return errors.New("messages to --second-url change no table of --work: let both processes use this database")
 	}
-	if err := r.adoptEffect(ctx, second, fourth, m.key); err != nil {
+	if err := r.adoptEffect(ctx, second, fourth); err != nil {
 		return err
 	}
 
-	r.report.addFinding("effect", flaw(skipsRedeliveries,
+	r.addFinding("effect", flaw(skipsRedeliveries,
 		"sent a new message as a second attempt, as if the first had not reached the handler",
 		"it counted as a success, but no table of --work changed"))
 	return nil
 }
 
-// sendSample sends an undisturbed message, and returns all that it has changed.
-func (r *run) sendSample(ctx context.Context, m *message) (testdb.Reading, error) {
+// observation is an undisturbed message, with all that it has changed.
+type observation struct {
+	message   *message
+	changes   testdb.Reading
+	footprint footprint
+}
+
+// sendSample sends a new message, once edit has changed it. edit may be nil.
+func (r *run) sendSample(ctx context.Context, edit func(*message)) (seen observation, err error) {
+	seen.footprint.beforeSetup, err = r.takeSnapshot(ctx)
+	if err != nil {
+		return seen, err
+	}
+
+	seen.message, err = r.newMessage(ctx)
+	if err != nil {
+		return seen, err
+	}
+	if edit != nil {
+		edit(seen.message)
+	}
+
+	seen.footprint.beforeRequest, err = r.takeSnapshot(ctx)
+	if err != nil {
+		return seen, err
+	}
+	seen.changes, err = r.measure(ctx, seen.message)
+	if err != nil {
+		return seen, err
+	}
+
+	seen.footprint.afterWork, err = r.takeSnapshot(ctx)
+	return seen, err
+}
+
+// measure sends a message, and returns all that it has changed.
+func (r *run) measure(ctx context.Context, m *message) (testdb.Reading, error) {
 	before, err := r.db.Survey(ctx, r.work, r.others)
 	if err != nil {
 		return nil, err
@@ -132,22 +149,6 @@ func (r *run) sendSample(ctx context.Context, m *message) (testdb.Reading, error
 	return after.Since(before), err
 }
 
-func (r *run) sampleError(m *message) error {
-	remedy := "see the service's log, and correct --body or --url. The handler may also need --queue, --header, " +
-		"--setup, or a token or Host in FORWARD_HEADERS"
-
-	switch {
-	case m.result.Status/100 == 2 && m.result.Err == nil:
-		remedy = "let the handler answer a status of FORWARD_STATUS_DONE, and check that --url reaches it"
-	case forward.FastCGIHint(m.result.Err) != "":
-		remedy = forward.FastCGIHint(m.result.Err)
-	case r.messages > 1:
-		remedy = "the first one succeeded, so put {n} into each value of --body that must be unique, " +
-			"or see the service's log"
-	}
-	return fmt.Errorf("a sample message got %s, which is no success: %s", r.service.describe(m.result), remedy)
-}
-
 // awaitWork waits until the work tables have changed and come to rest, and notes how long after the answer that was.
 func (r *run) awaitWork(ctx context.Context, previous testdb.Reading) error {
 	answered := time.Now()
@@ -169,30 +170,38 @@ func (r *run) awaitWork(ctx context.Context, previous testdb.Reading) error {
 	return err
 }
 
-// adoptEffect takes the changes of two messages, and the key of one.
-func (r *run) adoptEffect(ctx context.Context, first, second testdb.Reading, key string) error {
+// adoptEffect takes two messages in the order in which they were sent.
+func (r *run) adoptEffect(ctx context.Context, first, second observation) error {
 	r.service.timeout = answerTime + 10*r.latency
 
-	r.effect = commonEffect(first, second)
+	r.effect = commonEffect(first.changes, second.changes)
 	if len(r.effect.in(r.work...)) == 0 {
 		return errors.New("two messages did not change the tables of --work equally, so verify cannot count the " +
 			"work: put {n} into the IDs of --body and not into its amounts. If the work only overwrites a row, " +
-			"give each message its own with --setup")
+			"give each message its own with --setup. If a relay or a job writes to these tables, stop it")
 	}
 
-	for _, table := range second.Tables() {
-		if !slices.Contains(first.Tables(), table) {
+	r.footprints = footprints{first: first.footprint, second: second.footprint}
+	r.watchFinishedRows(second.footprint.afterWork)
+
+	for _, table := range second.changes.Tables() {
+		if !slices.Contains(first.changes.Tables(), table) {
 			continue
 		}
 		r.written = append(r.written, table)
 
-		holdsKey, err := r.db.Contains(ctx, table, key)
+		rowsWithKey, err := r.db.CountRowsWith(ctx, table, second.message.key)
 		if err != nil {
-			return fmt.Errorf("read %s: %w", table, err)
+			return err
 		}
-		if holdsKey {
+		if rowsWithKey > 0 {
 			r.keyTables = append(r.keyTables, table)
 		}
+	}
+
+	mayHoldHash := without(r.effect.growingTables(), r.work)
+	if len(r.keyTables) == 0 && len(mayHoldHash) == 0 {
+		r.keeping = keepsNoKey
 	}
 
 	r.reportEffect()
@@ -201,14 +210,20 @@ func (r *run) adoptEffect(ctx context.Context, first, second testdb.Reading, key
 
 func (r *run) reportEffect() {
 	r.report.addLine(levelInfo, "effect", "one message changes "+r.effect.in(r.work...).String())
+
+	const key = "its key, the header Idempotency-Key, "
 	if len(r.keyTables) > 0 {
-		r.report.addLine(levelInfo, "effect", "its key is stored in "+tableList(r.keyTables))
+		r.report.addLine(levelInfo, "effect", key+"is stored in "+tableList(r.keyTables))
+	}
+	if r.keeping == keepsNoKey {
+		r.report.addLine(levelInfo, "effect", key+"is found in no table")
 	}
 
 	for _, table := range r.work {
 		if len(r.effect.in(table)) == 0 {
 			r.report.addLine(levelOpen, "effect", fmt.Sprintf("%s is not tested, because messages do not change it "+
-				"by a steady amount: choose a --body or --setup with which they do, or take it out of --work", table))
+				"by a steady amount: choose a --body or --setup with which they do, stop another writer such as a "+
+				"relay, or move it from --work to --ignore", table))
 		}
 	}
 }

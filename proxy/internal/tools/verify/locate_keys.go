@@ -62,11 +62,11 @@ func (r *run) goesByBody(ctx context.Context, finished *message) (bool, error) {
 func (r *run) locateID(ctx context.Context, growing []*testdb.Table, finished *message) error {
 	storesID := false
 	for _, table := range growing {
-		found, err := r.db.Contains(ctx, table, strconv.Itoa(finished.number))
+		rowsWithID, err := r.db.CountRowsWith(ctx, table, strconv.Itoa(finished.number))
 		if err != nil {
 			return err
 		}
-		storesID = storesID || found
+		storesID = storesID || rowsWithID > 0
 	}
 
 	if inboxes := without(growing, r.work); len(inboxes) > 0 && !storesID {
@@ -76,6 +76,30 @@ func (r *run) locateID(ctx context.Context, growing []*testdb.Table, finished *m
 
 	r.report.addLine(levelInfo, "repeat", "the handler recognises a duplicate by its body, whatever its key: "+
 		"that is right only if no two messages share what it compares")
+	return nil
+}
+
+// learnKeeping compares the rows that hold the key of a repeated message with those of a message that came once.
+func (r *run) learnKeeping(ctx context.Context, repeated, single *message) error {
+	for _, table := range r.keyTables {
+		usual, err := r.db.CountRowsWith(ctx, table, single.key)
+		if err != nil {
+			return err
+		}
+		stored, err := r.db.CountRowsWith(ctx, table, repeated.key)
+		if err != nil {
+			return err
+		}
+
+		switch {
+		case usual == 0: // the table holds only the last key
+		case stored == usual:
+			r.keeping = keepsKeyOnce
+			return nil // any other table is a log
+		case stored > usual:
+			r.keeping = keepsKeyTwice
+		}
+	}
 	return nil
 }
 

@@ -19,6 +19,9 @@ import (
 // DatabaseVariable can take the place of --database, which shows a password in the list of processes.
 const DatabaseVariable = "VERIFY_DATABASE_URL"
 
+// defaultQueue is the name of the queue without --queue and QUEUES.
+const defaultQueue = "verify"
+
 // Options has a field for each flag of the command.
 type Options struct {
 	Environ []string
@@ -30,7 +33,7 @@ type Options struct {
 	DisposableServer bool
 	Work, Ignore     []string
 
-	// The contents of files, in which {n} stands for a message's number. They are nil without their flag.
+	// The contents of files, in which {n} and {uuid} differ for each message. They are nil without their flag.
 	Body, FailingBody, Setup []byte
 
 	Queue, RoutingKey, Type, ContentType string
@@ -108,12 +111,13 @@ func (o Options) variable(name string) string {
 func (o Options) queueName() string {
 	queues := cmp.Or(o.variable("RABBITONCE_QUEUES"), o.variable("QUEUES"))
 	first, _, _ := strings.Cut(queues, ",")
-	return cmp.Or(o.Queue, strings.TrimSpace(first), "verify")
+	return cmp.Or(o.Queue, strings.TrimSpace(first), defaultQueue)
 }
 
 var (
 	// requestSetting matches the variables that shape requests, and addressSetting those of them that lead to a server.
-	requestSetting = regexp.MustCompile(`^(RABBITONCE_)?(QUEUE_\w+_)?(FORWARD_\w+|ORDERING)=`)
+	requestSetting = regexp.MustCompile(`^(RABBITONCE_)?(QUEUE_\w+_)?` +
+		`(FORWARD_\w+|ORDERING|DEDUP_(MODE|ON_MISSING_ID)(_FILE)?)=`)
 	addressSetting = regexp.MustCompile(`^\w*FORWARD_(URL|LOOKUP_URL|TABLE\w*|ON_UNKNOWN)(_FILE)?=`)
 )
 

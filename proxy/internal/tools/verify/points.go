@@ -15,7 +15,11 @@ import (
 // glance is how long an answer that is already on its way may take.
 const glance = 30 * time.Millisecond
 
-var errNotReached = errors.New("a message did not reach a write that earlier ones had made")
+var (
+	errNotReached = errors.New("a message did not reach a write that earlier ones had made")
+	// errNotNeeded is errNotReached for a message that has had all of its effect.
+	errNotNeeded = fmt.Errorf("%w, but did its work", errNotReached)
+)
 
 // findPoints finds the writes and commits at which the handler can be held, by trying each.
 func (r *run) findPoints(ctx context.Context) error {
@@ -80,27 +84,45 @@ func (r *run) commits() []testdb.Point {
 // step tests the handler with one disturbance.
 type step func(ctx context.Context, point testdb.Point, fate testdb.Fate) error
 
+var errNoPoint = errors.New("verify could not hold the handler at a table of --work: " +
+	"connect as the service's own user, and check that triggers are enabled for it")
+
 // atEach runs a step for each point and fate, up to the first finding.
 func (r *run) atEach(ctx context.Context, points []testdb.Point, try step, fates ...testdb.Fate) error {
-	if !slices.ContainsFunc(points, func(point testdb.Point) bool { return r.isWork(point.Table) }) {
-		return errors.New("verify could not hold the handler at a table of --work: " +
-			"connect as the service's own user, and check that triggers are enabled for it")
-	}
+	points = slices.Clone(points) // r.points can shrink
 
 	for _, point := range points {
 		for _, fate := range fates {
-			if !r.db.Supports(point, fate) {
+			if !r.db.Supports(point, fate) || !slices.Contains(r.points, point) {
 				continue
 			}
 
-			err := try(ctx, point, fate)
-			occasional := errors.Is(err, errNotReached) && !r.isWork(point.Table) // such as deleting old keys
-			if err != nil && !occasional {
+			err := r.confirm(ctx, func(ctx context.Context) error { return try(ctx, point, fate) })
+			switch {
+			case errors.Is(err, errNotReached) && !r.isWork(point.Table): // such as deleting old keys
+			case errors.Is(err, errNotNeeded):
+				r.dropPoint(point)
+			case err != nil:
 				return err
 			}
 		}
 	}
+
+	isTested := func(point testdb.Point) bool { return r.isWork(point.Table) && slices.Contains(r.points, point) }
+	if !slices.ContainsFunc(points, isTested) {
+		return errNoPoint
+	}
 	return nil
+}
+
+// dropPoint gives up a point that the work does not need. A write takes its commit with it.
+func (r *run) dropPoint(point testdb.Point) {
+	commit := point
+	commit.Commit = true
+	r.points = slices.DeleteFunc(r.points, func(other testdb.Point) bool { return other == point || other == commit })
+
+	r.report.addLine(levelInfo, "writers", fmt.Sprintf("%s is not tested, because only some messages reach it: "+
+		"a background job, such as a relay, may make it. If the handler does, let every message do the same work", point))
 }
 
 // heldRequest is a request whose writer waits in a trap.
@@ -131,10 +153,23 @@ func (r *run) hold(ctx context.Context, s sample, point testdb.Point, fate testd
 	case held || err != nil:
 		return h, err
 	case m.succeeded():
-		return h, fmt.Errorf("%w, %s: let every message do the same work", errNotReached, point)
+		return h, r.explainMiss(ctx, s, point)
 	default:
 		return h, r.stoppedError(m)
 	}
+}
+
+// explainMiss takes a sample that has succeeded without reaching a point.
+func (r *run) explainMiss(ctx context.Context, s sample, point testdb.Point) error {
+	changes, err := r.changes(ctx, s)
+	if err != nil {
+		return err
+	}
+
+	if len(r.workDeviations(changes, 1)) == 0 {
+		return errNotNeeded
+	}
+	return fmt.Errorf("%w, %s: stop background jobs, and let every message do the same work", errNotReached, point)
 }
 
 // awaitWriter reports whether the trap has caught a writer. If not, and without an error, the request has ended.

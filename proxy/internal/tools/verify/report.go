@@ -40,6 +40,7 @@ type finding struct {
 	cause    cause
 	did, saw string
 	trial    string
+	keeping  keeping
 }
 
 func flaw(c cause, did, saw string) *finding {
@@ -54,7 +55,7 @@ func warning(c cause, did, saw string) *finding {
 	return &finding{level: levelWarn, cause: c, did: did, saw: saw}
 }
 
-func (f *finding) Error() string { return explanations[f.cause].title }
+func (f *finding) Error() string { return f.explanation().title }
 
 // Report is the result of a run.
 type Report struct {
@@ -62,8 +63,9 @@ type Report struct {
 	Lines    []line    `json:"findings"`
 	Problems []problem `json:"problems"`
 
-	progress io.Writer
-	findings []*finding
+	progress       io.Writer
+	onClosedOutput func() // called if progress fails, as after "| head"
+	findings       []*finding
 }
 
 type line struct {
@@ -86,7 +88,11 @@ type problem struct {
 
 func (r *Report) addLine(severity level, subject, message string) {
 	r.Lines = append(r.Lines, line{Level: severity, Subject: subject, Message: message})
-	_, _ = fmt.Fprintf(r.progress, "%-4s  %-12s  %s\n", severity, subject, answer.OneLine(message))
+
+	_, err := fmt.Fprintf(r.progress, "%-4s  %-12s  %s\n", severity, subject, answer.OneLine(message))
+	if err != nil {
+		r.onClosedOutput()
+	}
 }
 
 func (r *Report) addFinding(trial string, found *finding) {
@@ -123,7 +129,7 @@ func (r *Report) conclude() {
 			continue
 		}
 
-		text := explanations[found.cause]
+		text := found.explanation()
 		r.Problems = append(r.Problems, problem{
 			Level:  found.level,
 			Cause:  found.cause,

@@ -30,6 +30,10 @@ type run struct {
 	keyTables    []*testdb.Table // they hold a message's key
 	points       []testdb.Point
 
+	footprints footprints
+	finished   snapshot // rows that no later message changes, in the tables that have such rows
+	keeping    keeping
+
 	effect  effect
 	latency time.Duration // of an undisturbed request
 	lag     time.Duration // from the answer until the work shows
@@ -43,11 +47,14 @@ type run struct {
 }
 
 // Run tests a handler, and writes a line to progress as each trial ends. An error means that the trials could not
-// start. If ctx ends, Run cleans up and reports the remaining trials as not tested.
+// start. If ctx ends or progress fails, Run cleans up and reports the remaining trials as not tested.
 func Run(ctx context.Context, options Options, progress io.Writer) (*Report, error) {
 	if err := options.validate(); err != nil {
 		return nil, err
 	}
+
+	ctx, interrupt := context.WithCancel(ctx)
+	defer interrupt()
 
 	service, err := newService(options)
 	if err != nil {
@@ -65,7 +72,7 @@ func Run(ctx context.Context, options Options, progress io.Writer) (*Report, err
 		options:    options,
 		service:    service,
 		db:         db,
-		report:     &Report{progress: progress},
+		report:     &Report{progress: progress, onClosedOutput: interrupt},
 		lastNumber: lowestNumber + rand.IntN(numberRange),
 		unclear:    map[*testdb.Table]string{},
 	}
@@ -130,7 +137,22 @@ func (r *run) prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.findPoints(ctx)
+	if err := r.findPoints(ctx); err != nil {
+		return err
+	}
+
+	// Another writer may have been done with the samples' rows before they were noted, so add the newer ones.
+	rows, err := r.takeSnapshot(ctx)
+	if err != nil {
+		return err
+	}
+	if err := r.lookForOtherWriters(ctx); err != nil {
+		return err
+	}
+	for table := range r.finished {
+		r.finished[table] = rows[table]
+	}
+	return nil
 }
 
 // isolate runs a step, and leaves neither a disturbance nor a request behind. It discards the result of a step that
@@ -162,6 +184,11 @@ func (r *run) cleanUp(ctx context.Context) error {
 		return fmt.Errorf("%w. The remaining triggers do nothing, and the next run or --clean-up removes them", err)
 	}
 	return nil
+}
+
+func (r *run) addFinding(trial string, found *finding) {
+	found.keeping = r.keeping
+	r.report.addFinding(trial, found)
 }
 
 func (r *run) isWork(table *testdb.Table) bool { return slices.Contains(r.work, table) }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
@@ -46,9 +47,10 @@ func (m *message) succeeded() bool { return m.result.Outcome == forward.Done }
 
 func (m *message) rejected() bool { return m.result.Outcome == forward.Reject }
 
-// fill puts the message's number into a template.
+// fill puts the message's number into a template: as it is, and as the end of a UUID of version 4.
 func (m *message) fill(template string) string {
-	return strings.ReplaceAll(template, "{n}", strconv.Itoa(m.number))
+	uuid := fmt.Sprintf("00000000-0000-4000-8000-%012d", m.number)
+	return strings.NewReplacer("{n}", strconv.Itoa(m.number), "{uuid}", uuid).Replace(template)
 }
 
 // redelivery returns the message as another replica sends it after a request without an answer.
@@ -112,6 +114,11 @@ func (s *service) isSerial() bool {
 	return s.settings.Forward.Concurrency == 1 || s.settings.Ordering.Enabled()
 }
 
+// sendsWithoutKey reports whether the sidecar would send a message that has no ID.
+func (s *service) sendsWithoutKey() bool {
+	return s.settings.Dedup.Mode == dedup.ModeObserve || s.settings.Dedup.OnMissingID == dedup.MissingForward
+}
+
 // patience returns how long a message is repeated.
 func (s *service) patience() time.Duration { return cmp.Or(s.options.Wait, defaultWait) }
 
@@ -125,7 +132,11 @@ func (s *service) close() {
 // probe fails unless every process of the service accepts requests.
 func (s *service) probe(ctx context.Context) error {
 	if err := awaitReady(ctx, s.first); err != nil {
-		return fmt.Errorf("the service is not ready: %w: start it, or correct --url", err)
+		remedy := "start it, or correct --url"
+		if s.settings.Forward.HealthPath != "" {
+			remedy += ". After 401 or 403, set or correct its token, as in " + exampleToken
+		}
+		return fmt.Errorf("the service is not ready: %w: %s", err, remedy)
 	}
 	if err := awaitReady(ctx, s.second); err != nil {
 		return fmt.Errorf("the second process is not ready: %w: start it, or correct --second-url", err)
@@ -217,6 +228,23 @@ func (request inFlight) endsWithin(limit time.Duration) bool {
 	case <-time.After(limit):
 		return false
 	}
+}
+
+func awaitAll(requests []inFlight) {
+	for _, request := range requests {
+		<-request
+	}
+}
+
+func countEnded(requests []inFlight) (ended int) {
+	for _, request := range requests {
+		select {
+		case <-request:
+			ended++
+		default:
+		}
+	}
+	return ended
 }
 
 var errServiceDown = errors.New("the service has gone down: see its log. If a database error ends the process, " +

@@ -24,15 +24,15 @@ func (e inapplicableError) Error() string { return string(e) }
 // trials returns the trials in their order. Those that can leave a service broken come last.
 func trials() []trial {
 	return []trial{
-		{"repeat", (*run).tryRepeat, "a message that comes again succeeds, and its work is done once"},
-		{"similar-keys", (*run).trySimilarKeys, "keys that differ only in case or at their end are told apart"},
-		{"no-key", (*run).tryNoKey, "messages without a key are not taken for duplicates"},
+		{"repeat", confirmed((*run).tryRepeat), "a message that comes again succeeds, and its work is done once"},
+		{"similar-keys", confirmed((*run).trySimilarKeys), "keys that differ only in case or at their end are told apart"},
+		{"no-key", confirmed((*run).tryNoKey), "messages without a key are not taken for duplicates"},
 		{"two-queues", (*run).tryTwoQueues, "a key from another queue is not taken for a duplicate"},
 		{"neighbours", (*run).tryNeighbours, "two messages at once both have their effect"},
 		{"overtake", (*run).tryOvertake, "a copy that meets the running request does no harm"},
 		{"statement", (*run).tryStatement, "the work is done once if a statement fails"},
 		{"integrity", (*run).tryIntegrity, "a violated constraint is not taken for a duplicate"},
-		{"failing-body", (*run).tryFailingBody, "a message whose work throws fails each time"},
+		{"failing-body", confirmed((*run).tryFailingBody), "a message whose work throws fails each time"},
 		{"commit", (*run).tryCommit, "the work is done once if the commit fails"},
 		{"connection", (*run).tryConnection, "the work is done once if the connection breaks"},
 		{"crash", (*run).tryCrash, "the work is done once if the handler cannot clean up"},
@@ -63,12 +63,19 @@ func (r *run) runTrials(ctx context.Context) {
 			ended = r.runTrial(ctx, t)
 		}
 	}
+	if ended {
+		return
+	}
+
+	if err := r.lookForOtherWriters(ctx); err != nil {
+		r.report.addLine(levelOpen, "writers", err.Error())
+	}
 }
 
 // runTrial reports the result of a trial, and returns whether the run must end.
 func (r *run) runTrial(ctx context.Context, t trial) (ended bool) {
 	err := r.isolate(ctx, t.run)
-	for errors.Is(err, errEffectRevised) { // each revision drops a measure, so this ends
+	for errors.Is(err, errEffectRevised) { // each revision drops a measure or a column, so this ends
 		err = r.isolate(ctx, t.run)
 	}
 
@@ -78,7 +85,7 @@ func (r *run) runTrial(ctx context.Context, t trial) (ended bool) {
 	}
 
 	if found, ok := errors.AsType[*finding](err); ok {
-		r.report.addFinding(t.name, found)
+		r.addFinding(t.name, found)
 		return found.cause == staysBroken
 	}
 

@@ -69,7 +69,7 @@ func (r *run) fail(ctx context.Context, point testdb.Point, fate testdb.Fate) er
 		return err
 	}
 	answeredEarly := h.request.endsWithin(glance)
-	if answeredEarly && m.succeeded() && r.isWork(point.Table) {
+	if answeredEarly && m.succeeded() && r.isWork(point.Table) && !r.mayBeRelay(point) {
 		r.answersBeforeWork = true
 	}
 	if err := r.spring(ctx, h); err != nil {
@@ -104,6 +104,12 @@ func (r *run) fail(ctx context.Context, point testdb.Point, fate testdb.Fate) er
 	r.service.send(ctx, m.redelivery())
 	suspect.did += ", and sent a duplicate after the message had succeeded"
 	return r.expectOnce(ctx, s, suspect)
+}
+
+// mayBeRelay reports whether a point revisits a table into which messages insert, as the relay of an outbox does.
+func (r *run) mayBeRelay(point testdb.Point) bool {
+	insert := testdb.Point{Table: point.Table, Operation: testdb.Insert}
+	return point.Operation != testdb.Insert && slices.Contains(r.points, insert)
 }
 
 func describeFailure(point testdb.Point, fate testdb.Fate) string {
@@ -168,6 +174,9 @@ func (r *run) tryFailingBody(ctx context.Context) error {
 	case m.succeeded():
 		return flaw(keyWithoutWork, did, saw)
 	case len(left) > 0:
+		if err := r.excludeOtherWriters(ctx); err != nil {
+			return err
+		}
 		return flaw(workWithoutKey, did, saw+". In the second attempt, "+left[0].String())
 	}
 	return r.checkFailingBodyWrites(ctx)

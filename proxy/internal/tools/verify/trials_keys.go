@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/backoff"
@@ -19,6 +20,9 @@ const (
 // tryRepeat sends a finished message again: as after a lost answer, and as a publisher's duplicate that the store has
 // forgotten. Another message comes between, so that remembering the last key is not enough.
 func (r *run) tryRepeat(ctx context.Context) error {
+	const did = "sent two messages, and then the first one again with the same key"
+	began := time.Now()
+
 	s, err := r.newSample(ctx, 2)
 	if err != nil {
 		return err
@@ -26,32 +30,71 @@ func (r *run) tryRepeat(ctx context.Context) error {
 	original := s.messages[0]
 	republished := *original
 
-	for _, m := range s.messages {
-		r.service.send(ctx, m)
-		if !m.succeeded() {
-			return r.stoppedError(m)
-		}
+	finished, err := r.finish(ctx, s)
+	if err != nil {
+		return err
 	}
 
+	var changed []string
 	for _, duplicate := range []*message{original.redelivery(), &republished} {
-		r.service.send(ctx, duplicate)
-		if err := backoff.Sleep(ctx, 2*r.lag); err != nil {
+		if err := r.sendDuplicate(ctx, s, duplicate, did); err != nil {
 			return err
 		}
+		if len(changed) > 0 {
+			continue // the second duplicate may undo the change
+		}
 
-		s.messages[0] = duplicate
-		err := r.expectOnce(ctx, s, suspicion{
-			did:     "sent two messages, and then the first one again with the same key",
-			saw:     "the duplicate got " + r.service.describe(duplicate.result),
-			lost:    noInbox,
-			twice:   noInbox,
-			refused: refusesDuplicate,
-		})
+		changed, err = r.columnsChangedSince(ctx, finished, began)
 		if err != nil {
 			return err
 		}
 	}
-	return r.locateKeys(ctx, s, original)
+
+	if len(changed) == 0 {
+		return r.locateKeys(ctx, s, original)
+	}
+	if err := r.excludeOtherWriters(ctx); err != nil {
+		return err
+	}
+	return question(changesColumns, did, "the duplicate changed "+strings.Join(changed, ","))
+}
+
+// finish sends the messages of a sample undisturbed, and returns the rows after their work.
+func (r *run) finish(ctx context.Context, s sample) (snapshot, error) {
+	for _, m := range s.messages {
+		r.service.send(ctx, m)
+		if !m.succeeded() {
+			return nil, r.stoppedError(m)
+		}
+	}
+
+	if _, err := r.observe(ctx, s, len(s.messages)); err != nil {
+		return nil, err
+	}
+	if err := backoff.Sleep(ctx, 2*r.lag); err != nil {
+		return nil, err
+	}
+	return r.takeSnapshot(ctx)
+}
+
+// sendDuplicate sends a copy of the first of two finished messages, and counts the work of both.
+func (r *run) sendDuplicate(ctx context.Context, s sample, duplicate *message, did string) error {
+	r.service.send(ctx, duplicate)
+	if err := backoff.Sleep(ctx, 2*r.lag); err != nil {
+		return err
+	}
+	if err := r.learnKeeping(ctx, duplicate, s.messages[1]); err != nil {
+		return err
+	}
+
+	s.messages[0] = duplicate
+	return r.expectOnce(ctx, s, suspicion{
+		did:     did,
+		saw:     "the duplicate got " + r.service.describe(duplicate.result),
+		lost:    noInbox,
+		twice:   noInbox,
+		refused: refusesDuplicate,
+	})
 }
 
 func (r *run) trySimilarKeys(ctx context.Context) error {
@@ -90,13 +133,20 @@ func (r *run) trySimilarKeys(ctx context.Context) error {
 	return nil
 }
 
-// tryNoKey accepts both a refusal and unprotected work.
+// tryNoKey accepts both a refusal and unprotected work. It only warns if the sidecar would send no such message.
 func (r *run) tryNoKey(ctx context.Context) error {
+	const did = "sent two different messages without a key"
+
 	result, err := r.sendPair(ctx, func(first, second *message) { first.key, second.key = "", "" })
-	if result.lost {
-		return flaw(storesEmptyKey, "sent two different messages without a key", result.saw)
+
+	switch {
+	case !result.lost:
+		return err
+	case r.service.sendsWithoutKey():
+		return flaw(storesEmptyKey, did, result.saw)
+	default:
+		return warning(storesEmptyKey, did, result.saw)
 	}
-	return err
 }
 
 // tryTwoQueues only warns, because many services have one queue.

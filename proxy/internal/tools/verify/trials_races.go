@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"rabbitonce/forward"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/internal/tools/verify/testdb"
@@ -18,11 +16,6 @@ const (
 	arrivalTime = 2 * time.Second
 	// maxMisses is how often a trial waits in vain for its first meeting.
 	maxMisses = 3
-
-	burstSize        = 60
-	burstConcurrency = 4
-	// crowdConcurrency exceeds the usual size of a pool, which is 10.
-	crowdConcurrency = 20
 )
 
 var errNeverMet = errors.New("a second request does not reach the database while the first one runs: " +
@@ -49,7 +42,7 @@ func (r *run) tryOvertake(ctx context.Context) error {
 	}
 
 	if len(race.deferredAt) > 0 {
-		return r.outlastClaim(ctx, race.deferredAt[0])
+		return r.confirm(ctx, func(ctx context.Context) error { return r.outlastClaim(ctx, race.deferredAt[0]) })
 	}
 	return race.checkMet()
 }
@@ -117,39 +110,6 @@ func (r *run) outlastClaim(ctx context.Context, point testdb.Point) error {
 	})
 }
 
-func (r *run) tryNeighbours(ctx context.Context) error {
-	race := &race{run: r}
-	err := r.atEach(ctx, r.points, race.neighbour, testdb.Continue)
-
-	if found, ok := errors.AsType[*finding](err); ok && r.service.isSerial() {
-		return warning(needsOneReplica, found.did, found.saw)
-	}
-	if err != nil {
-		return err
-	}
-	return race.checkMet()
-}
-
-func (r *race) neighbour(ctx context.Context, point testdb.Point, fate testdb.Fate) error {
-	s, err := r.newSample(ctx, 2)
-	if err != nil {
-		return err
-	}
-
-	first, second := s.messages[0], s.messages[1]
-	second.toSecond = true
-	if err := r.meet(ctx, s, point, fate, second); err != nil {
-		return err
-	}
-
-	return r.expectOnce(ctx, s, suspicion{
-		did:   fmt.Sprintf("held a request at %s, and sent a different message meanwhile", point),
-		saw:   fmt.Sprintf("they got %s and %s", r.service.describe(first.result), r.service.describe(second.result)),
-		lost:  lostUpdate,
-		twice: workWithoutKey,
-	})
-}
-
 // meet holds the first message of a sample until a second request has ended or waits for it. It returns when both
 // requests have ended.
 func (r *race) meet(ctx context.Context, s sample, point testdb.Point, fate testdb.Fate, second *message) error {
@@ -199,74 +159,4 @@ func (r *race) checkMet() error {
 	default:
 		return errSecondWaits
 	}
-}
-
-// tryBurst finds transactions that leak from one request into another. A pool may hand a request the same
-// connection each time until it runs out, as it does under the service's other traffic. So a crowd follows.
-func (r *run) tryBurst(ctx context.Context) error {
-	if r.service.isSerial() {
-		return r.burst(ctx, 1)
-	}
-	if err := r.burst(ctx, burstConcurrency); err != nil {
-		return err
-	}
-
-	// The service need not bear the crowd, so only wrong work is a flaw.
-	err := r.burst(ctx, crowdConcurrency)
-	if found, ok := errors.AsType[*finding](err); ok && found.cause != sharesTransactions {
-		return warning(found.cause, found.did, found.saw)
-	}
-	return err
-}
-
-func (r *run) burst(ctx context.Context, concurrency int) error {
-	s, err := r.newSample(ctx, burstSize)
-	if err != nil {
-		return err
-	}
-
-	if err := r.db.FailSomeWrites(ctx); err != nil {
-		return err
-	}
-	if err := r.sendUnsettled(ctx, s, concurrency); err != nil {
-		return err
-	}
-
-	if err := r.db.Disarm(ctx); err != nil {
-		return err
-	}
-	if err := r.sendUnsettled(ctx, s, concurrency); err != nil {
-		return err
-	}
-
-	return r.expectOnce(ctx, s, suspicion{
-		did:   fmt.Sprintf("sent %d messages, %d at a time, while one write in three failed", burstSize, concurrency),
-		saw:   "those that failed were retried",
-		lost:  sharesTransactions,
-		twice: sharesTransactions,
-	})
-}
-
-// sendUnsettled makes one attempt at each message that needs one. It starts no more after a request has timed out,
-// because a blocked service would make each take that long.
-func (r *run) sendUnsettled(ctx context.Context, s sample, concurrency int) error {
-	group, goOn := errgroup.WithContext(ctx)
-	group.SetLimit(concurrency)
-
-	for _, m := range s.messages {
-		group.Go(func() error {
-			if goOn.Err() != nil || m.succeeded() || m.rejected() {
-				return nil
-			}
-
-			r.service.send(ctx, m)
-			if m.result.Outcome == forward.Unreachable || errors.Is(m.result.Err, forward.ErrTimeout) {
-				return m.result.Err
-			}
-			return nil
-		})
-	}
-
-	_ = group.Wait() // the messages keep their results
-	return ctx.Err()
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -34,6 +35,8 @@ type dialect interface {
 	heldWriter(ctx context.Context) (string, error)
 	// blocksAnother reports whether another connection waits for the held writer.
 	blocksAnother(ctx context.Context, writer string) (bool, error)
+	// waitingQuery counts the connections to the database that may be waiting for a lock.
+	waitingQuery() string
 	disconnect(ctx context.Context, writer string) error
 }
 
@@ -168,6 +171,15 @@ func (db *DB) value(ctx context.Context, query string, args ...any) (string, err
 		return "", err
 	}
 	return rows[0][0], nil
+}
+
+// count returns the result of a query that counts rows.
+func (db *DB) count(ctx context.Context, query string) (int, error) {
+	digits, err := db.value(ctx, query)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(digits)
 }
 
 func (db *DB) closeConn() {

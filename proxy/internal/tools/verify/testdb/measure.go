@@ -26,8 +26,13 @@ type expressions struct {
 	decimal  string // a number of any type, as an exact one
 	hex      string // a value's text in UTF-8, as hexadecimal digits
 	hash     string // a whole number for a text
+	seconds  string // a whole number for a date, or NULL
 	contains string // whether an expression contains a text, which goes into the statement as hexadecimal digits
 	join     func([]column) string
+}
+
+func (sql expressions) hashOf(columns ...column) string {
+	return fmt.Sprintf(sql.hash, sql.join(columns))
 }
 
 // Kind is what a Measure counts.
@@ -40,7 +45,8 @@ const (
 	Value         // the rows that have one value in a column
 	Filled        // the rows in which a column is not NULL
 	Spread        // changes if an amount moves from one row to another, which leaves the sum as it is
-	Checksum      // changes with any column
+	Dates         // the sum of a column of dates, in seconds
+	Checksum      // changes with any column that is not ignored
 )
 
 // Measure is one number that describes a table. It is comparable.
@@ -65,6 +71,8 @@ func (m Measure) String() string {
 		return fmt.Sprintf("the rows of %s with a value in %s", m.Table, column)
 	case Spread:
 		return fmt.Sprintf("the amounts in %s.%s", m.Table, column)
+	case Dates:
+		return fmt.Sprintf("the dates in %s.%s", m.Table, column)
 	default:
 		return fmt.Sprintf("the rows of %s", m.Table)
 	}
@@ -139,19 +147,28 @@ func (db *DB) Survey(ctx context.Context, work, others []*Table) (Reading, error
 func (c column) isAmount() bool { return c.number && !c.key && !c.ignored }
 
 func (sql expressions) basicMeasures(table *Table) []Measure {
-	rowHash := fmt.Sprintf(sql.hash, sql.join(table.columns))
+	watched := slices.DeleteFunc(slices.Clone(table.columns), func(c column) bool { return c.ignored })
 	measures := []Measure{
 		{Table: table, Kind: Rows, aggregate: "count(*)"},
-		{Table: table, Kind: Checksum, aggregate: "sum(" + rowHash + ")"},
+		{Table: table, Kind: Checksum, aggregate: "sum(" + sql.hashOf(watched...) + ")"},
 	}
 
 	for _, c := range table.columns {
 		if c.isAmount() {
-			sum := "sum(" + fmt.Sprintf(sql.decimal, c.quoted) + ")"
-			measures = append(measures, Measure{Table: table, Kind: Sum, Column: c.name, aggregate: sum})
+			measures = append(measures, sql.sumOf(table, c))
 		}
 	}
 	return measures
+}
+
+// SumOf returns the measure of the kind Sum for a numeric column.
+func (db *DB) SumOf(table *Table, name string) Measure {
+	return db.dialect.expressions().sumOf(table, table.columns[table.columnIndex(name)])
+}
+
+func (sql expressions) sumOf(table *Table, c column) Measure {
+	sum := "sum(" + fmt.Sprintf(sql.decimal, c.quoted) + ")"
+	return Measure{Table: table, Kind: Sum, Column: c.name, aggregate: sum}
 }
 
 func (sql expressions) fineMeasures(table *Table) (measures []Measure) {
@@ -164,6 +181,9 @@ func (sql expressions) fineMeasures(table *Table) (measures []Measure) {
 		if c.nullable && !c.ignored {
 			add(Filled, c, "count("+c.quoted+")")
 		}
+		if c.date && !c.ignored {
+			add(Dates, c, "sum("+fmt.Sprintf(sql.seconds, c.quoted)+")")
+		}
 		if !c.isAmount() {
 			continue
 		}
@@ -172,8 +192,7 @@ func (sql expressions) fineMeasures(table *Table) (measures []Measure) {
 		amount := fmt.Sprintf(sql.decimal, c.quoted)
 		add(Spread, c, fmt.Sprintf("sum(%s * %[1]s)", amount))
 		if len(primaryKey) > 0 {
-			weight := fmt.Sprintf(sql.hash, sql.join(primaryKey))
-			add(Spread, c, fmt.Sprintf("sum(%s * %s)", amount, weight))
+			add(Spread, c, fmt.Sprintf("sum(%s * %s)", amount, sql.hashOf(primaryKey...)))
 		}
 	}
 	return measures

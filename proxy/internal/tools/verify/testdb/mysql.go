@@ -33,9 +33,10 @@ func (mysql) expressions() expressions {
 		decimal:  "CAST(%s AS DECIMAL(30, 8))",
 		hex:      "lower(hex(CONVERT(%s USING utf8mb4)))",
 		hash:     "crc32(%s)",
+		seconds:  "to_seconds(%s)",
 		contains: "instr(%s, x'%x') > 0",
 		join: func(columns []column) string {
-			var values []string
+			values := []string{"''"} // there may be no column
 			for _, c := range columns {
 				values = append(values, "CAST(concat("+c.quoted+") AS BINARY)") // columns can differ in collation
 			}
@@ -81,7 +82,8 @@ func (mysql) columnsQuery() string {
 			c.column_key = 'PRI',
 			keyed.name IS NOT NULL,
 			c.is_nullable = 'YES',
-			false
+			false,
+			c.data_type IN ('date', 'datetime', 'timestamp')
 		FROM information_schema.columns c
 		JOIN (SELECT DISTINCT table_name AS name, transactions
 			FROM information_schema.tables JOIN information_schema.engines USING (engine)
@@ -141,9 +143,6 @@ func (m mysql) trigger(point Point) string {
 
 	return head + ` FOR EACH ROW BEGIN
 		` + failIf(refuseLock, "70100", 1317, interrupted) + `
-		IF rand() * 3 < 1 THEN
-			` + failIf(burstLock, "HY000", 1205, timedOut) + `
-		END IF;
 
 		IF ` + isOn(point.lock()) + ` THEN
 			DO GET_LOCK(` + held + `, 0), GET_LOCK(` + gate + `, 3600),
@@ -151,6 +150,10 @@ func (m mysql) trigger(point Point) string {
 			` + failIf(Cancel.lock(), "70100", 1317, interrupted) + `
 			` + failIf(LockTimeout.lock(), "HY000", 1205, timedOut) + `
 			` + failIf(IntegrityError.lock(), "23000", 1452, noParent) + `
+		END IF;
+
+		IF rand() * 3 < 1 THEN
+			` + failIf(burstLock, "HY000", 1205, timedOut) + `
 		END IF;
 	END`
 }
@@ -228,6 +231,12 @@ func (m mysql) blocksAnother(ctx context.Context, writer string) (bool, error) {
 	time.Sleep(stalledAfter)
 	later, err := m.db.value(ctx, running, writer)
 	return later == earlier, err
+}
+
+// waitingQuery counts all running statements, for the reasons of blocksAnother.
+func (mysql) waitingQuery() string {
+	return `SELECT count(*) FROM information_schema.processlist
+		WHERE db = database() AND info IS NOT NULL AND id <> connection_id()`
 }
 
 func (m mysql) disconnect(ctx context.Context, writer string) error {

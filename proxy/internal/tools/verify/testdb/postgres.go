@@ -23,6 +23,7 @@ func (postgres) expressions() expressions {
 		decimal:  "round(%s::numeric, 8)",
 		hex:      "encode(convert_to(%s::text, 'UTF8'), 'hex')",
 		hash:     "hashtext(%s)",
+		seconds:  "CASE WHEN isfinite(%[1]s) THEN extract(epoch FROM %[1]s)::bigint END",
 		contains: "strpos(%s, convert_from(decode('%x', 'hex'), 'UTF8')) > 0",
 		join: func(columns []column) string {
 			var names []string
@@ -65,7 +66,8 @@ func (postgres) columnsQuery() string {
 			EXISTS (SELECT FROM pg_constraint
 				WHERE conrelid = c.oid AND contype IN ('p', 'u', 'f') AND a.attnum = ANY (conkey)),
 			NOT a.attnotnull,
-			row_security_active(c.oid)
+			row_security_active(c.oid),
+			t.typoutput::text IN ('date_out', 'timestamp_out', 'timestamptz_out')
 		FROM pg_class c
 		JOIN pg_namespace n ON n.oid = c.relnamespace
 		JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
@@ -115,9 +117,6 @@ func (p postgres) triggerFunction() string {
 			switches int[] := ARRAY(SELECT objid::int FROM ` + p.ourLocks() + ` AND granted);
 		BEGIN
 			` + failIf(refuseLock, "57014", "canceling statement") + `
-			IF TG_WHEN = 'BEFORE' AND random() * 3 < 1 THEN
-				` + failIf(burstLock, "40P01", "deadlock detected") + `
-			END IF;
 
 			IF TG_ARGV[0]::int = ANY (switches) THEN
 				PERFORM pg_advisory_lock_shared` + gate + `, pg_advisory_unlock_shared` + gate + `;
@@ -125,6 +124,10 @@ func (p postgres) triggerFunction() string {
 				` + failIf(LockTimeout.lock(), "55P03", "canceling statement due to lock timeout") + `
 				` + failIf(SerializationFailure.lock(), "40001", "could not serialize access") + `
 				` + failIf(IntegrityError.lock(), "23503", "insert or update violates foreign key constraint") + `
+			END IF;
+
+			IF TG_WHEN = 'BEFORE' AND random() * 3 < 1 THEN
+				` + failIf(burstLock, "40P01", "deadlock detected") + `
 			END IF;
 			RETURN NULL;
 		END $$`
@@ -182,6 +185,11 @@ func (p postgres) blocksAnother(ctx context.Context, writer string) (bool, error
 	found, err := p.db.value(ctx, `SELECT 1 FROM pg_locks JOIN pg_stat_activity USING (pid)
 		WHERE NOT granted AND datname = current_database() AND pid <> $1`, writer)
 	return found != "", err
+}
+
+func (postgres) waitingQuery() string {
+	return `SELECT count(DISTINCT pid) FROM pg_locks JOIN pg_stat_activity USING (pid)
+		WHERE NOT granted AND datname = current_database()`
 }
 
 func (p postgres) disconnect(ctx context.Context, writer string) error {

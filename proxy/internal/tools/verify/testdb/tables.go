@@ -30,9 +30,15 @@ func (t *Table) String() string {
 	return answer.Escape(t.Schema + "." + t.Name)
 }
 
+// ColumnName returns the name by which flags and reports know a column.
+func (t *Table) ColumnName(name string) string { return t.String() + "." + answer.Escape(name) }
+
+// HasNumber reports whether one of the table's columns is numeric.
+func (t *Table) HasNumber(name string) bool { return t.columns[t.columnIndex(name)].number }
+
 // IgnoreColumn leaves a column out of all measures. It reports whether the table has that column.
 func (t *Table) IgnoreColumn(name string) bool {
-	index := slices.IndexFunc(t.columns, func(c column) bool { return c.name == name })
+	index := t.columnIndex(name)
 	if index < 0 {
 		return false
 	}
@@ -41,10 +47,22 @@ func (t *Table) IgnoreColumn(name string) bool {
 	return true
 }
 
+// IgnoreAllColumns leaves only the number of rows to be measured.
+func (t *Table) IgnoreAllColumns() {
+	for i := range t.columns {
+		t.columns[i].ignored = true
+	}
+}
+
+func (t *Table) columnIndex(name string) int {
+	return slices.IndexFunc(t.columns, func(c column) bool { return c.name == name })
+}
+
 type column struct {
 	name, quoted string
 	number       bool
 	text         bool // also an enum or a boolean
+	date         bool // with or without a time of day
 	primary      bool
 	key          bool // it identifies a row, here or in another table
 	nullable     bool
@@ -86,6 +104,7 @@ func (db *DB) Tables(ctx context.Context) ([]*Table, error) {
 			quoted:   db.conn.Dialect.Quote(row[5]),
 			number:   isTrue(row[6]),
 			text:     isTrue(row[7]),
+			date:     isTrue(row[12]),
 			primary:  isTrue(row[8]),
 			key:      isTrue(row[9]) || idName.MatchString(row[5]),
 			nullable: isTrue(row[10]),
@@ -102,11 +121,14 @@ func (db *DB) HasMoreRows(ctx context.Context, table *Table, limit int) (bool, e
 	return found != "", err
 }
 
-// Contains reports whether any column of any row contains a text.
-func (db *DB) Contains(ctx context.Context, table *Table, text string) (bool, error) {
+// CountRowsWith counts the rows in which any column contains a text.
+func (db *DB) CountRowsWith(ctx context.Context, table *Table, text string) (int, error) {
 	sql := db.dialect.expressions()
 	condition := fmt.Sprintf(sql.contains, sql.join(table.columns), text)
 
-	found, err := db.value(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE %s LIMIT 1", table.quoted, condition))
-	return found != "", err
+	count, err := db.count(ctx, fmt.Sprintf("SELECT count(*) FROM %s WHERE %s", table.quoted, condition))
+	if err != nil {
+		return 0, fmt.Errorf("read %s: %w", table, err)
+	}
+	return count, nil
 }

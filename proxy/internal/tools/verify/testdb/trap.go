@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // Operation is a kind of write.
@@ -128,6 +129,35 @@ func (db *DB) Arm(ctx context.Context, point Point, fate Fate) (*Trap, error) {
 
 // FailSomeWrites makes one write in three fail, at random, until [DB.Disarm].
 func (db *DB) FailSomeWrites(ctx context.Context) error { return db.locks.take(ctx, burstLock) }
+
+// HoldWriters holds every writer that reaches one of these writes, until [DB.ReleaseWriters] or [DB.Disarm].
+func (db *DB) HoldWriters(ctx context.Context, writes []Point) error {
+	return db.locks.take(ctx, holdingLocks(writes)...)
+}
+
+// ReleaseWriters undoes [DB.HoldWriters], and leaves earlier disturbances on.
+func (db *DB) ReleaseWriters(ctx context.Context, writes []Point) error {
+	for _, held := range slices.Backward(holdingLocks(writes)) {
+		if err := db.locks.release(ctx, held); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func holdingLocks(writes []Point) []lock {
+	locks := []lock{gateLock}
+	for _, point := range writes {
+		locks = append(locks, point.lock())
+	}
+	return locks
+}
+
+// CountWaiting counts the connections that wait for a lock. On MariaDB and MySQL it includes any running statement,
+// so only a number that stays the same is reliable.
+func (db *DB) CountWaiting(ctx context.Context) (int, error) {
+	return db.count(ctx, db.dialect.waitingQuery())
+}
 
 // Disarm ends all disturbances. It fails only with [ErrLocksLost].
 func (db *DB) Disarm(ctx context.Context) error { return db.locks.releaseAll(ctx) }

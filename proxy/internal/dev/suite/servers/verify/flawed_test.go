@@ -3,7 +3,6 @@
 package verify
 
 import (
-	"cmp"
 	"net/http"
 	"strings"
 	"sync"
@@ -35,7 +34,7 @@ func TestEachTrialFindsItsFlaw(t *testing.T) {
 		}},
 		{"similar-keys", "case", "confuses-keys", withKey(strings.ToLower)},
 		{"similar-keys", "cut", "confuses-keys", withKey(func(key string) string { return key[:min(len(key), 191)] })},
-		{"no-key", "stored", "stores-empty-key", withKey(func(key string) string { return cmp.Or(key, "none") })},
+		{"no-key", "stored", "stores-empty-key", withEmptyKey},
 		{"neighbours", "reads then writes", "lost-update", readsThenWrites},
 		{"overtake", "merge", "checks-then-inserts", func(o *order) int {
 			return status(o.transaction(o.lookUpKey, o.work, o.mergeKey))
@@ -88,6 +87,7 @@ func TestEachTrialFindsItsFlaw(t *testing.T) {
 		}},
 	} {
 		test := func(s *shop) {
+			s.environ = []string{"DEDUP_MODE=observe"} // so a message may come without a key
 			s.serve(c.handle)
 			s.reports(flawed, c.cause, only(c.trial), "--wait=1s")
 		}
@@ -163,6 +163,11 @@ func TestFlawsInOtherKindsOfWork(t *testing.T) {
 			return status(o.transaction(statement("DO sleep(0.1)"), o.insertKey, o.work))
 		})
 		must.Contain(s, s.verify(flawed, only("burst"), "--wait=1s"), "20 at a time", "Take one connection")
+	})
+
+	all.onBoth("BEGIN through a pool, in requests that start one by one", func(s *shop) {
+		s.serveThroughPool()
+		s.exitsWithOneOf([]int{flawed, incomplete}, []string{only("burst"), "--wait=1s"})
 	})
 
 	all.on(testkit.PostgreSQL, "a service that never reconnects", func(s *shop) {

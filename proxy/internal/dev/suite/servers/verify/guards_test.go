@@ -53,6 +53,14 @@ func TestGuardsAgainstProduction(t *testing.T) {
 		s.refuses(0, "orders has more than 10,000 rows")
 	})
 
+	all.onBoth("a large table beside small work tables", func(s *shop) {
+		s.serve(withInbox)
+		s.exec("INSERT INTO requests VALUES ('')" + strings.Repeat(", ('')", 10_000))
+
+		s.refuses(0, "requests has more than 10,000 rows")
+		s.verify(passed, only("repeat"), "--ignore=requests")
+	})
+
 	all.on(testkit.PostgreSQL, "hidden rows", func(s *shop) {
 		s.serve(withInbox)
 		s.exec("ALTER TABLE orders ENABLE ROW LEVEL SECURITY; GRANT SELECT ON orders, accounts TO rabbitonce")
@@ -144,7 +152,7 @@ func TestMistakesGetRemedies(t *testing.T) {
 		s.serve(withInbox)
 
 		s.refuses(1, "got 422 (no order", "--body", s.file("<html>"))
-		s.refuses(2, "put {n} into each value", "--body", s.file(`{"number": 1}`))
+		s.refuses(2, "put {n} or {uuid} into each value", "--body", s.file(`{"number": 1}`))
 
 		s.work = "requests"
 		s.refuses(1, "changed accounts,orders,processed_messages, but no table of --work", "--wait=1s")

@@ -16,7 +16,8 @@ type handler func(*order) int
 
 // order is one request. Its methods are the steps of which handlers are made.
 type order struct {
-	Number int
+	Number  int
+	Payment string
 
 	shop       *shop
 	header     http.Header

@@ -168,6 +168,17 @@ func (s *shop) verify(wantCode int, more ...string) string {
 	return stdout + stderr
 }
 
+// exitsWithOneOf is for a verdict that depends on chance.
+func (s *shop) exitsWithOneOf(allowed []int, flags []string) {
+	var output strings.Builder
+	code := proxy.Execute(s.Context(), "test", s.arguments(flags...), s.environ, &output, &output)
+
+	s.Logf("exit code %d\n%s", code, &output)
+	if !slices.Contains(allowed, code) {
+		s.Errorf("exit code %d, want one of %v", code, allowed)
+	}
+}
+
 // reports wants the JSON report to have exactly these causes, separated by spaces.
 func (s *shop) reports(wantCode int, wantCauses string, more ...string) {
 	s.Helper()

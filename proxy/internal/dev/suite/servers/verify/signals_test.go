@@ -118,6 +118,30 @@ func TestCtrlCLeavesTheSchemaAsItWas(t *testing.T) {
 	all.onBoth("burst", func(s *shop) { interrupt(s, atRequest(25), incomplete, "burst") })
 }
 
+func TestAClosedOutputLeavesTheSchemaAsItWas(t *testing.T) {
+	all := newCases(t)
+	defer all.Wait()
+
+	all.onBoth("the first line", func(s *shop) {
+		before := s.dumpSchema()
+		s.serve(withInbox)
+
+		reader, writer, err := os.Pipe()
+		must.Succeed(s, err)
+		defer writer.Close()
+		must.Succeed(s, reader.Close())
+
+		command := exec.CommandContext(s.Context(), os.Args[0], s.arguments()...)
+		command.Env = append(os.Environ(), asProgram+"=1")
+		command.Stdout = writer
+		_ = command.Run() // see the exit code
+
+		must.Equal(s, "exit code", notStarted, command.ProcessState.ExitCode())
+		must.Equal(s, "requests", int64(samples), s.requests.Load())
+		must.Equal(s, "schema", before, s.dumpSchema())
+	})
+}
+
 func TestServiceOutlivesADeadRun(t *testing.T) {
 	all := newCases(t)
 	defer all.Wait()

@@ -22,6 +22,13 @@ func TestATrialThatShowsNothingIsNotOK(t *testing.T) {
 		must.Contain(s, output, "open  neighbours", "open  overtake")
 	})
 
+	all.on(testkit.PostgreSQL, "a crowd for one worker", func(s *shop) {
+		s.serve(withLock(func(*order) string { return "worker" }))
+
+		must.Contain(s, s.verify(incomplete, only("burst")), "open  burst")
+		must.Contain(s, s.verify(passed, only("burst"), "--second-url", s.url+"/second"), "info  burst         not tested")
+	})
+
 	all.on(testkit.MariaDB, "a shared lock on the key is tested", func(s *shop) {
 		s.serve(withLock(func(o *order) string { return o.key }))
 		s.reports(passed, "", only("neighbours", "overtake"), "--second-url", s.url+"/second")
