@@ -5,6 +5,7 @@ package verify
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"sync"
@@ -28,6 +29,7 @@ func TestMain(m *testing.M) {
 	}
 
 	_ = mysql.SetLogger(&mysql.NopLogger{}) // the handlers lose their connections on purpose
+	_ = flag.Set("test.parallel", "8")      // slots sets the limit, and one long case must not keep the others waiting
 	m.Run()
 
 	if err := errors.Join(shared.Close(), goleak.Find()); err != nil {
