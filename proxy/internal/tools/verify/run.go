@@ -140,19 +140,7 @@ func (r *run) prepare(ctx context.Context) error {
 	if err := r.findPoints(ctx); err != nil {
 		return err
 	}
-
-	// Another writer may have been done with the samples' rows before they were noted, so add the newer ones.
-	rows, err := r.takeSnapshot(ctx)
-	if err != nil {
-		return err
-	}
-	if err := r.lookForOtherWriters(ctx); err != nil {
-		return err
-	}
-	for table := range r.finished {
-		r.finished[table] = rows[table]
-	}
-	return nil
+	return r.watchNewerRows(ctx)
 }
 
 // isolate runs a step, and leaves neither a disturbance nor a request behind. It discards the result of a step that

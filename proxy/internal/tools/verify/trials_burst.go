@@ -25,10 +25,18 @@ const (
 // tryBurst finds transactions that leak from one request into another. A pool may hand a request the same
 // connection each time until it runs out, as it does under the service's other traffic. So crowds follow.
 func (r *run) tryBurst(ctx context.Context) error {
-	if err := r.confirm(ctx, r.burst); err != nil || r.service.isSerial() {
+	err := r.confirm(ctx, r.burst)
+	found, ok := errors.AsType[*finding](err)
+	inDoubt := ok && found.cause == seenOnce
+	if r.service.isSerial() || err != nil && !inDoubt {
 		return err
 	}
-	return r.confirm(ctx, r.sendCrowds)
+
+	err = r.confirm(ctx, r.sendCrowds)
+	if proof, ok := errors.AsType[*finding](err); !inDoubt || ok && proof.level == levelFail {
+		return err
+	}
+	return found
 }
 
 func (r *run) burst(ctx context.Context) error {

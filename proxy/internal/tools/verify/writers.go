@@ -23,6 +23,34 @@ func (r *run) watchFinishedRows(rows snapshot) {
 	}
 }
 
+// watchNewerRows follows findPoints. A quick relay may have been done with the samples' rows before they were noted,
+// or have come during each sample, so that the handler seemed to change older rows.
+func (r *run) watchNewerRows(ctx context.Context) error {
+	rows, err := r.takeSnapshot(ctx)
+	if err != nil {
+		return err
+	}
+
+	for _, table := range r.work {
+		if _, watched := r.finished[table]; !watched && r.onlyInsertsInto(table) {
+			r.finished[table] = rows[table]
+		}
+	}
+	if err := r.lookForOtherWriters(ctx); err != nil {
+		return err
+	}
+
+	for table := range r.finished {
+		r.finished[table] = rows[table]
+	}
+	return nil
+}
+
+func (r *run) onlyInsertsInto(table *testdb.Table) bool {
+	writes := slices.DeleteFunc(r.writes(), func(point testdb.Point) bool { return point.Table != table })
+	return len(writes) == 1 && writes[0].Operation == testdb.Insert
+}
+
 // excludeOtherWriters reports what has changed the rows of finished messages, and leaves that out from now on. It
 // returns errEffectRevised if there was any such change.
 func (r *run) excludeOtherWriters(ctx context.Context) error {

@@ -49,6 +49,17 @@ func TestAnotherWriterIsNotTheHandler(t *testing.T) {
 		s.reports(passed, "", only("repeat"), "--ignore=outbox")
 	})
 
+	all.on(testkit.MariaDB, "a relay that comes during each sample", func(s *shop) {
+		s.addOutbox()
+		s.serve(relayAtDuplicates(setsSentAt, func(o *order) int {
+			if s.requests.Load() <= samples {
+				_ = statement(setsSentAt)(s.pool)
+			}
+			return withOutbox(o)
+		}))
+		must.Contain(s, s.verify(incomplete, only("repeat"), "--wait=1s"), "--ignore outbox.sent_at", "ok    repeat")
+	})
+
 	all.on(testkit.MariaDB, "a relay hides no flaw", func(s *shop) {
 		s.addOutbox()
 		s.serve(relayAtDuplicates(marksSent, func(o *order) int { return status(o.transaction(credit, insertEvent)) }))
