@@ -421,6 +421,8 @@ components:
         dead_letters_being_read: {type: boolean, description: "present while a client reads the dead-letter queue; dead_letters_waiting may then be the count from before"}
         dead_letters_shared_by: {type: array, items: {type: string}, description: "the queues of this replica that share the dead-letter queue and its count; only if there are several"}
         messages_in_wait_queues: {type: integer, description: "at the last count, including scheduled tasks; only when there are any"}
+        queues_down: {type: object, additionalProperties: {type: string}, description: "why each wait or dead-letter queue is down, by its name; only with RABBITMQ_MANAGEMENT_URL"}
+        lost_consumer: {type: string, description: "only while the broker keeps the messages of a consumer whose node was lost; with ORDERING, held_by has it instead"}
         symptoms: {$ref: '#/components/schemas/Symptoms'}
         oldest_post: {type: string, format: date-time, description: "when the oldest request in flight was sent; only while there is one"}
         retrying: {type: integer, description: "messages that did not succeed here and will be retried; only when there are any, and 100 at most"}
@@ -430,7 +432,7 @@ components:
         memory: {$ref: '#/components/schemas/Part', description: "only while a large message waits for memory; the problem names the queues that hold it"}
         warnings: {type: array, items: {type: string}, description: "ways in which the broker can delete messages"}
         setup_warnings: {type: array, items: {type: string}, description: "likely mistakes in the setup of the queue"}
-        held_by: {type: object, additionalProperties: {type: string}, description: "the problem of each cause that holds the queue: kept-copies, policy, registration, service, store or table"}
+        held_by: {type: object, additionalProperties: {type: string}, description: "the problem of each cause that holds the queue: kept-copies, lost-consumer, policy, registration, service, store or table"}
         refused: {type: string, description: "the policy under which an ordered queue is not processed; only while there is one"}
         paused: {type: array, items: {$ref: '#/components/schemas/Pause'}, description: "only while the queue is paused or drained"}
         jobs: {$ref: '#/components/schemas/Jobs', description: "only with FORWARD_WORK_MAX"}

@@ -122,9 +122,10 @@ func TestAlertsAndDashboardNameWhatThereIs(t *testing.T) {
 			}
 		}
 	}
-	const danger = "rabbitonce_queue_danger" // has a series only while there is one
-	if strings.Contains(productSource(t), `Name: "`+danger+`"`) {
-		values[danger] = map[string][]string{}
+	for _, name := range []string{"rabbitonce_queue_danger", "rabbitonce_queue_down"} { // these have series only during trouble
+		if strings.Contains(productSource(t), `Name: "`+name+`"`) {
+			values[name] = map[string][]string{}
+		}
 	}
 	expressions := map[string]string{}
 	for _, r := range alertRules(t) {

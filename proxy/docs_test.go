@@ -67,6 +67,7 @@ func TestMonitoringPageListsEveryMetric(t *testing.T) {
 	families, err := documentedProxy(t).Registry.Gather()
 	must.Succeed(t, err)
 	want["queue_danger"] = []string{"action", "affected_queue", "key", "policy", "queue"} // exists only while there is one
+	want["queue_down"] = []string{"affected_queue", "queue"}                              // likewise
 	for _, family := range families {
 		name, ours := strings.CutPrefix(family.GetName(), "rabbitonce_")
 		if !ours {

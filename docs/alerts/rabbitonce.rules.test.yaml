@@ -225,6 +225,28 @@ tests:
       - eval_time: 16m
         alertname: RabbitonceDeadLettersNotPublished
         exp_alerts: []
+  - name: 'RabbitonceQueueDown: one alert for all replicas, not during a restart, and over when the queue is back'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_queue_down{job="rabbitonce", instance="a:8085", queue="orders", affected_queue="orders.wait.30s"}'
+        values: '1 1 stale _ _ 1x9 stale'
+      - series: 'rabbitonce_queue_down{job="rabbitonce", instance="b:8085", queue="orders", affected_queue="orders.wait.30s"}'
+        values: '1 1 stale _ _ 1x9 stale'
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: RabbitonceQueueDown
+        exp_alerts: []
+      - eval_time: 11m
+        alertname: RabbitonceQueueDown
+        exp_alerts:
+          - exp_labels: {job: 'rabbitonce', queue: 'orders', affected_queue: 'orders.wait.30s', severity: 'warning'}
+            exp_annotations:
+              summary: 'Queue orders.wait.30s is down'
+              description: 'The retries or dead letters of orders that it holds are out of reach until its nodes are back.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceQueueDown.md'
+      - eval_time: 16m
+        alertname: RabbitonceQueueDown
+        exp_alerts: []
   - name: 'RabbitonceWaitQueuesNotPublished: down for longer, not for a moment, and up again'
     interval: 1m
     input_series:

@@ -211,6 +211,16 @@ groups:
           description: '{{ $labels.instance }} cannot publish to the wait queues of {{ $labels.queue }}. Retries wait in the process and count against PREFETCH.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceWaitQueuesNotPublished.md
 
+      # Every replica reports the same queues. The metric needs RABBITMQ_MANAGEMENT_URL.
+      - alert: RabbitonceQueueDown
+        expr: max by (job, queue, affected_queue) (rabbitonce_queue_down) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Queue {{ $labels.affected_queue }} is down
+          description: 'The retries or dead letters of {{ $labels.queue }} that it holds are out of reach until its nodes are back.'
+          runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceQueueDown.md
+
       - alert: RabbitonceUnknownOutcomes
         expr: |
           sum by (job, queue) (

@@ -32,6 +32,7 @@ func countReady(conn *Connection, queue string, needed Access) (int, error) {
 type QueueCount struct {
 	Ready     int
 	Consumers int
+	Down      bool // the broker says that the queue is down, so nothing was counted
 }
 
 // QueueCounts holds the counts of queues by their names. It is nil if the broker could not be reached.
@@ -45,7 +46,9 @@ func (c QueueCounts) Depths() map[string]int {
 
 	depths := make(map[string]int, len(c))
 	for queue, count := range c {
-		depths[queue] = count.Ready
+		if !count.Down {
+			depths[queue] = count.Ready
+		}
 	}
 	return depths
 }
@@ -55,7 +58,8 @@ func (b *Broker) QueueDepths(ctx context.Context, queues []string) map[string]in
 	return b.CountQueues(ctx, queues).Depths()
 }
 
-// CountQueues counts the messages and consumers of each queue. It omits queues that it could not read before ctx ended.
+// CountQueues counts the messages and consumers of each queue. It omits queues that it could not read before ctx ended,
+// unless the broker says that they are down.
 //
 // It needs only the read permission, which a consumer has anyway. It uses a connection of its own, because the
 // broker answers some refusals, such as a channel limit, by closing the connection.
@@ -72,6 +76,9 @@ func (b *Broker) CountQueues(ctx context.Context, queues []string) QueueCounts {
 	counts := make(QueueCounts, len(queues))
 	for _, queue := range queues {
 		ready, consumers, err := CountQueue(conn, queue, AccessRead)
+		if IsQueueDown(err) {
+			counts[queue] = QueueCount{Down: true}
+		}
 		if err != nil {
 			continue // the queue's consumer reports what is wrong
 		}

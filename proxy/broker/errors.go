@@ -121,7 +121,9 @@ func replyReason(reply *AMQPError) EndReason {
 	switch {
 	case says("limit", "is reached"), says("has reached the maximum allowed"), says("channel_max"):
 		return endLimit
-	case says("is down or inaccessible"):
+	case says("is down or inaccessible"), says("is stopped by supervisor"), says("has crashed and failed to restart"):
+		return endQueueDown
+	case says("failed consuming from quorum"), says("Cannot get a message from"):
 		return endQueueDown
 	case says("vhost", "not found"), says("vhost", "is down"):
 		return endVhostMissing

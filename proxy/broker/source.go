@@ -31,6 +31,7 @@ type Source struct {
 	grants   Grants
 	isQuorum func() bool // asks the broker at the first call
 	acks     unappliedAcks
+	delayed  bool
 
 	batch          *readAheadBatch // nil unless messages are being read ahead
 	batchesStarted int
@@ -140,6 +141,10 @@ func (s *Source) Close(ctx context.Context, unacked int) error {
 	return nil
 }
 
+// Delayed reports, after Close, that the broker has taken the unacked messages back without making them ready again. A
+// quorum queue with delayed-retry-type does that.
+func (s *Source) Delayed() bool { return s.delayed }
+
 func (s *Source) closeChannel() error {
 	if err := s.ch.Close(); err != nil {
 		return fmt.Errorf("close channel: %w", s.endCause(err))
@@ -160,11 +165,14 @@ func (s *Source) watchRequeue(n int) func(context.Context) {
 		defer cancel()
 
 		for {
-			ready, err := countReady(s.Conn, s.queue, AccessRead)
+			ready, holders, err := CountQueue(s.Conn, s.queue, AccessRead)
 			if err != nil || ready >= readyBefore+n {
 				return
 			}
+
 			if err := backoff.Sleep(ctx, requeuePollInterval); err != nil {
+				isBackNowhere := ready <= readyBefore && holders == 0 && errors.Is(err, context.DeadlineExceeded)
+				s.delayed = isBackNowhere && VersionNumber(ServerVersion(s.Conn)) >= version4_3 && s.isQuorum()
 				return
 			}
 		}

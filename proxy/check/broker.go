@@ -5,6 +5,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/rabbit/reach"
 	"rabbitonce/proxy/internal/rabbit/tempconn"
 )
 
@@ -72,6 +73,7 @@ func checkHost(ctx context.Context, cfg *config.Config, client *broker.Broker, e
 func checkQueues(ctx context.Context, cfg *config.Config, client *broker.Broker) []finding {
 	const subject = findingSubject("queues")
 
+	reach.AvoidCutOffHosts(ctx, client, forChecking, countedQueues(cfg)...)
 	conn, disconnect, err := tempconn.Dial(ctx, client, forChecking)
 	if err != nil {
 		return []finding{subject.info("not checked: no host of RABBITMQ_URL is usable")}
@@ -79,6 +81,10 @@ func checkQueues(ctx context.Context, cfg *config.Config, client *broker.Broker)
 	defer disconnect()
 
 	policies, policiesFinding := readPolicies(ctx, cfg)
+	members, membersFindings := readMembers(ctx, cfg, policies)
+
+	conn, disconnectBetter := findBetterNode(ctx, cfg, client, conn, members)
+	defer disconnectBetter()
 	version := broker.VersionNumber(broker.ServerVersion(conn))
 
 	checks := []checkFunc{
@@ -91,6 +97,7 @@ func checkQueues(ctx context.Context, cfg *config.Config, client *broker.Broker)
 			conn:     conn,
 			version:  version,
 			policies: policies,
+			members:  members,
 		}
 		checks = append(checks, check.run, func() []finding { return check.checkAcks(ctx) })
 	}
@@ -101,5 +108,6 @@ func checkQueues(ctx context.Context, cfg *config.Config, client *broker.Broker)
 	if ctx.Err() != nil {
 		findings = append(findings, subject.failWith(context.Cause(ctx)))
 	}
-	return append(findings, policiesFinding)
+	findings = append(findings, policiesFinding)
+	return append(findings, membersFindings...)
 }

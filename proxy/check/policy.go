@@ -90,6 +90,7 @@ func (c *queueCheck) checkDangers() (findings []finding) {
 		Version: c.version,
 		Queues:  c.declared,
 		HasAPI:  c.cfg.ManagementURL != "",
+		Gaps:    c.members.Gaps(&c.queue, c.cfg.Vhost(), c.version),
 	}
 	verdict := policy.Judge(c.policies, &c.queue, brokerFacts)
 

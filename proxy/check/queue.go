@@ -8,6 +8,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/rabbit/members"
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/status"
 )
@@ -20,6 +21,7 @@ type queueCheck struct {
 
 	version  int                        // the broker's VersionNumber
 	policies *policy.Reading            // nil if the management API was not read
+	members  members.Reading            // likewise
 	declared map[string]policy.Declared // the queues that the checks have found so far, by name
 }
 
@@ -51,6 +53,9 @@ func (c *queueCheck) run() []finding {
 func (c *queueCheck) checkSource() []finding {
 	name := c.queue.Name
 	subject := findingSubject("queue " + name)
+	if failure, isDown := c.checkOutage(name); isDown {
+		return []finding{failure}
+	}
 
 	messages, consumers, err := broker.CountQueue(c.conn, name, broker.AccessRead)
 	if broker.EndReasonOf(err) == broker.EndQueueMissing {
@@ -180,6 +185,9 @@ func (c *queueCheck) checkSettings(subject findingSubject, declaration broker.De
 func (c *queueCheck) checkDeadLetterQueue() []finding {
 	name := c.queue.DeadLetterQueue
 	subject := findingSubject("dead letters " + name)
+	if failure, isDown := c.checkOutage(name); isDown {
+		return []finding{failure}
+	}
 
 	messages, _, err := broker.CountQueue(c.conn, name, broker.AccessConfigure)
 	missing := broker.EndReasonOf(err) == broker.EndQueueMissing
@@ -197,6 +205,8 @@ func (c *queueCheck) checkDeadLetterQueue() []finding {
 	if messages > 0 {
 		notice := status.Notice{Remedy: status.DeadLetterRemedy}
 		findings = append(findings, subject.warn("dead letters are waiting", notice.RemedyFor(c.queue.Name)))
+	} else {
+		findings = append(findings, c.doubtEmptyQueue(subject)...)
 	}
 
 	// The remaining probes need permissions that dead-lettering does not, so their errors are not failures.

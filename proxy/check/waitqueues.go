@@ -45,6 +45,11 @@ type waitQueueResults struct {
 func (c *queueCheck) probeWaitQueues(subject findingSubject) (results waitQueueResults) {
 	for _, wait := range broker.WaitQueues(&c.queue) {
 		name := wait.Queue
+		if failure, isDown := c.checkOutage(name); isDown {
+			results.failures = append(results.failures, failure)
+			continue
+		}
+
 		err := broker.WouldDeclare(c.conn, name, wait.Arguments)
 		_, differs := broker.ParseDifference(err)
 

@@ -222,6 +222,9 @@ func (c *deadLetterCall) reportSkipped(scan deadletters.Scan) error {
 	if scan.SentCopies > 0 {
 		c.printNote(letter.SentCopiesNotice(scan.SentCopies))
 	}
+	if scan.Delayed {
+		c.printNote(deadletters.DelayedNotice)
+	}
 
 	if scan.Held {
 		return errors.New(deadletters.HeldNotice)

@@ -92,6 +92,8 @@ func (c *deadLetterCall) listWithID(ctx context.Context, messageID string) ([]de
 		err = fmt.Errorf("reading took more than %v. To read without a time limit: %s", inspectSearchTimeout, listAll)
 	case err == nil && listing.Held:
 		err = errors.New(deadletters.HeldNotice)
+	case err == nil && listing.Delayed:
+		err = errors.New(deadletters.DelayedNotice)
 	case err == nil && listing.Total > maxInspectedDeadLetters:
 		err = fmt.Errorf("%d have this ID. To list them: %s", listing.Total, listAll)
 	}

@@ -80,6 +80,9 @@ func (c *connection) publish(ctx context.Context, m *Message, interrupted <-chan
 			c.amqp.Watchdog.NoteMissingConfirm()
 		}
 		if failure != nil && failure.Reason == Nacked {
+			if m.Exchange == config.DefaultExchange {
+				c.amqp.Watchdog.SetWitness(m.Key)
+			}
 			c.amqp.Watchdog.NoteRefusal()
 		}
 		return failure

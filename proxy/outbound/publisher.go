@@ -37,6 +37,7 @@ type Publisher struct {
 	broker     *broker.Broker
 	requesters requesterProbe
 	timeout    time.Duration
+	witness    string // a consumed queue, for the watchdog; "" if there is none
 	log        *slog.Logger
 	dependency *flow.Dependency
 	state      atomic.Pointer[state] // only Run replaces it
@@ -62,6 +63,10 @@ func New(cfg *config.Config, registry prometheus.Registerer, log *slog.Logger) *
 		timeout:    cfg.Publish.Timeout,
 		log:        log,
 		dependency: flow.NewDependency("publishing", log, up),
+	}
+
+	if len(cfg.QueueNames) > 0 {
+		p.witness = cfg.QueueNames[0]
 	}
 
 	p.state.Store(&state{
@@ -96,6 +101,10 @@ func (p *Publisher) serve(ctx context.Context, dialed *publishconn.Conn) {
 	closed := dialed.NotifyClose(make(chan *broker.AMQPError, 1))
 	conn := newConnection(dialed, p.timeout)
 	defer conn.wait()
+
+	if p.witness != "" {
+		dialed.Watchdog.SetWitness(p.witness)
+	}
 
 	stop := context.AfterFunc(ctx, dialed.Disconnect)
 	defer stop()

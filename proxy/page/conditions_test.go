@@ -58,6 +58,21 @@ func TestConditions(t *testing.T) {
 			"kept-copies", stopped,
 			[]string{"copies fill their memory", "3 copies"},
 		},
+		"lost consumer, ordered": {
+			func(s snapshot) { s.HeldBy, s.Consumer = map[string]string{"lost-consumer": "until noon"}, givenUp },
+			"lost-consumer", stopped,
+			[]string{"lost consumer", "until noon", "consumer-disconnected-timeout"},
+		},
+		"lost consumer": {
+			func(s snapshot) { s.LostConsumer = "until noon" },
+			"kept-by-lost-consumer", consumed,
+			[]string{"lost consumer", "until noon", "consumer-disconnected-timeout"},
+		},
+		"wait queue down": {
+			func(s snapshot) { s.QueuesDown = map[string]string{"orders.wait.2m": "it has no leader"} },
+			"own-queue-down", consumed,
+			[]string{"wait queue is down", "orders.wait.2m: it has no leader", "do not delete"},
+		},
 		"pause unreadable": {
 			func(s snapshot) { s.HeldBy, s.Consumer = map[string]string{"registration": "NOPERM"}, notYet },
 			"registration", stopped,

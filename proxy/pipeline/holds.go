@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -25,6 +26,17 @@ func (w *wiring) holds() []consumer.Hold {
 			Blocks:  func() bool { return w.guard.OrderingRefusal() != nil },
 			Wait:    w.guard.AwaitOrdering,
 			Problem: func() string { return answer.ErrText(w.guard.OrderingRefusal()) },
+		})
+	}
+
+	// The broker keeps the messages of a consumer whose node was lost, and later ones must not overtake them. The wait
+	// itself is part of starting a consumer, or is the broker's (package lostconsumer).
+	if w.cfg.Ordering.Enabled() {
+		holds = append(holds, consumer.Hold{
+			Name:    "lost-consumer",
+			Blocks:  func() bool { return false },
+			Wait:    func(context.Context) error { return nil },
+			Problem: func() string { return w.lostConsumer.Problem() },
 		})
 	}
 

@@ -46,8 +46,9 @@ type Queue struct {
 	longWork  *longwork.Handler   // nil without FORWARD_WORK_MAX
 	workQueue *longwork.WorkQueue // likewise
 
-	sourceFailover *failover.Watch // nil if RABBITMQ_URL has one host
-	workFailover   *failover.Watch // also nil without FORWARD_WORK_MAX
+	sourceFailover *failover.Watch    // nil if RABBITMQ_URL has one host
+	workFailover   *failover.Watch    // also nil without FORWARD_WORK_MAX
+	balancer       *failover.Balancer // takes their place with one host; nil unless this is the first queue
 }
 
 // feature is an optional part with goroutines and a status of its own.
@@ -78,6 +79,10 @@ func (q *Queue) Run(abortCtx, drainCtx context.Context) {
 			awaitEnd := watch.Start(drainCtx)
 			defer awaitEnd()
 		}
+	}
+	if q.balancer != nil {
+		awaitEnd := q.balancer.Start(drainCtx)
+		defer awaitEnd()
 	}
 
 	// On return, the features finish first, then the limiter stops, and then the handlers finish.

@@ -50,6 +50,11 @@ func (q *Queue) Status() status.Queue {
 		s.Memory = &memory
 	}
 
+	if !q.cfg.Ordering.Enabled() { // an ordered queue has it as a hold
+		s.LostConsumer = q.source.Lost.Problem()
+	}
+
+	s.QueuesDown = q.loop.Guard.QueuesDown()
 	s.Bindings = q.bindings.status()
 	s.Symptoms = q.symptoms.Report()
 	s.InWaitQueues = q.symptoms.InWaitQueues()

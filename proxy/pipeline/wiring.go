@@ -21,6 +21,7 @@ import (
 	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/pipeline/internal/failover"
 	"rabbitonce/proxy/pipeline/internal/longwork"
+	"rabbitonce/proxy/pipeline/internal/lostconsumer"
 	"rabbitonce/proxy/pipeline/internal/outage"
 	"rabbitonce/proxy/pipeline/internal/oversized"
 	"rabbitonce/proxy/pipeline/internal/rescue"
@@ -48,8 +49,9 @@ type Shared struct {
 	Symptoms  *symptom.Monitor // may be nil
 	Replies   replySender      // nil if no queue has REPLY_TO
 
-	probeTests wait.Semaphore    // see outage.Options
-	cluster    *failover.Cluster // nil if RABBITMQ_URL has one host
+	probeTests wait.Semaphore     // see outage.Options
+	cluster    *failover.Cluster  // nil if RABBITMQ_URL has one host
+	balancer   *failover.Balancer // nil if it has several
 }
 
 // NewQueue builds a queue with the features that its settings call for, and registers its metrics. It opens no
@@ -79,6 +81,7 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 		workQueue:      w.workQueue,
 		sourceFailover: w.newSourceFailover(),
 		workFailover:   w.newWorkFailover(),
+		balancer:       w.joinBalancer(),
 	}, nil
 }
 
@@ -107,10 +110,11 @@ type wiring struct {
 	keptCopies *rescue.Budget
 	loop       *consumer.Loop
 
-	sourceState *flow.Dependency
-	keeper      *keepalive.Keeper
-	bindings    *bindings
-	oversized   *oversized.Tracker
+	sourceState  *flow.Dependency
+	keeper       *keepalive.Keeper
+	bindings     *bindings
+	oversized    *oversized.Tracker
+	lostConsumer *lostconsumer.Tracker
 
 	symptoms       *symptom.Queue
 	telemetry      *telemetry.Telemetry
@@ -157,6 +161,7 @@ func (w *wiring) build() (err error) {
 	w.keeper = w.newKeeper()
 	w.bindings = w.newBindings()
 	w.oversized = w.newOversizedTracker()
+	w.lostConsumer = w.newLostConsumerTracker()
 
 	// What happens to a delivery.
 	w.symptoms = w.newSymptoms()

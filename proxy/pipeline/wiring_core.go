@@ -18,6 +18,7 @@ import (
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/deadletter"
 	"rabbitonce/proxy/pipeline/internal/delivery"
+	"rabbitonce/proxy/pipeline/internal/lostconsumer"
 	"rabbitonce/proxy/pipeline/internal/outage"
 	"rabbitonce/proxy/pipeline/internal/oversized"
 	"rabbitonce/proxy/pipeline/internal/rescue"
@@ -203,6 +204,18 @@ func (w *wiring) newOversizedTracker() *oversized.Tracker {
 	}
 }
 
+// newLostConsumerTracker returns the part that deals with the consumer that a lost connection leaves in the broker.
+func (w *wiring) newLostConsumerTracker() *lostconsumer.Tracker {
+	return &lostconsumer.Tracker{
+		Cfg:    w.cfg,
+		Log:    w.log,
+		Keeper: w.keeper,
+		Guard:  w.guard,
+		Member: w.member,
+		State:  w.sourceState,
+	}
+}
+
 func (w *wiring) newCompleter() *delivery.Completer {
 	return &delivery.Completer{
 		Cfg:        w.cfg,
@@ -298,6 +311,7 @@ func (w *wiring) newSource() *consumer.Source {
 		Observer:  w.oversized.Attach(w.keeper.Broker),
 		Handlers:  w.handlers,
 		Replies:   w.newReplyWatch(),
+		Lost:      w.lostConsumer,
 		Advisor:   w.newAdvisor(),
 		State:     w.sourceState,
 	}

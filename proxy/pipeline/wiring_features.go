@@ -162,36 +162,66 @@ func (w *wiring) newBatches() *batching.Handler {
 	}}
 }
 
-// newSourceFailover returns the part that makes the queue leave a broker node that is cut off from its cluster.
-func (w *wiring) newSourceFailover() *failover.Watch {
-	return w.newFailover(w.cfg.Name, w.keeper.Broker, &w.source.Progress, w.source.MoveCouldBreakOrder)
-}
+// newSourceFailover returns the part that makes the queue leave a broker node that is cut off from its cluster, for
+// another host of RABBITMQ_URL.
+func (w *wiring) newSourceFailover() *failover.Watch { return w.amongHosts(w.sourceWatch()) }
 
 func (w *wiring) newWorkFailover() *failover.Watch {
 	if w.workQueue == nil {
 		return nil
 	}
-
-	mustStay := func() bool { return false } // a work queue has no order
-	return w.newFailover(config.WorkQueueName(w.cfg.Name), w.workQueue.Broker, &w.workQueue.Progress, mustStay)
+	return w.amongHosts(w.workWatch())
 }
 
-func (w *wiring) newFailover(
-	queue string, connection *broker.Broker, progress *consumer.Progress, mustStay func() bool,
-) *failover.Watch {
-	if len(connection.Hosts()) < 2 {
+func (w *wiring) hasSeveralHosts() bool { return len(w.keeper.Hosts()) > 1 }
+
+// amongHosts lets a watch ask the other hosts of RABBITMQ_URL. It returns nil if there are none.
+func (w *wiring) amongHosts(watch *failover.Watch) *failover.Watch {
+	if !w.hasSeveralHosts() {
 		return nil
 	}
 	if w.shared.cluster == nil { // the first queue creates it for all queues
 		w.shared.cluster = failover.NewCluster(broker.New(w.shared.Cfg))
 	}
 
+	watch.Cluster = w.shared.cluster
+	return watch
+}
+
+// joinBalancer makes the queue leave a node that is cut off, if RABBITMQ_URL has one host. The first queue creates and
+// runs the Balancer for all queues. The others get nil.
+func (w *wiring) joinBalancer() (created *failover.Balancer) {
+	if w.hasSeveralHosts() {
+		return nil
+	}
+	if w.shared.balancer == nil {
+		created = failover.NewBalancer(broker.New(w.shared.Cfg))
+		w.shared.balancer = created
+	}
+
+	w.shared.balancer.Add(w.sourceWatch(), w.source.MayBeCutOff)
+	if w.workQueue != nil {
+		w.shared.balancer.Add(w.workWatch(), w.source.MayBeCutOff)
+	}
+	return created
+}
+
+func (w *wiring) sourceWatch() *failover.Watch {
 	return &failover.Watch{
-		Queue:      queue,
-		Broker:     connection,
-		Cluster:    w.shared.cluster,
+		Queue:      w.cfg.Name,
+		Broker:     w.keeper.Broker,
 		Log:        w.log,
-		Deliveries: progress.Deliveries,
-		MustStay:   mustStay,
+		Deliveries: w.source.Progress.Deliveries,
+		MustStay:   w.source.MoveCouldBreakOrder,
+	}
+}
+
+func (w *wiring) workWatch() *failover.Watch {
+	return &failover.Watch{
+		Queue:      config.WorkQueueName(w.cfg.Name),
+		Broker:     w.workQueue.Broker,
+		Log:        w.log,
+		Deliveries: w.workQueue.Progress.Deliveries,
+		MustStay:   func() bool { return false }, // a work queue has no order
 	}
 }

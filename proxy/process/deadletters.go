@@ -42,6 +42,8 @@ type queueCounter func(ctx context.Context, queues []string) broker.QueueCounts
 // deadLetterWatch knows how many dead letters wait in each dead-letter queue. It is safe for concurrent use.
 type deadLetterWatch struct {
 	countQueues queueCounter
+	isDown      func(ctx context.Context, queue string) bool // asks the management API
+	shouldShow  func(source string) bool                     // a source queue that counts nothing is out of reach
 
 	mu     sync.Mutex
 	queues map[string]*watchedQueue // by the name of the dead-letter queue, which source queues can share
@@ -62,7 +64,12 @@ type watchedQueue struct {
 }
 
 func newDeadLetterWatch(countQueues queueCounter) *deadLetterWatch {
-	return &deadLetterWatch{countQueues: countQueues, queues: map[string]*watchedQueue{}}
+	return &deadLetterWatch{
+		countQueues: countQueues,
+		isDown:      func(context.Context, string) bool { return false },
+		shouldShow:  func(string) bool { return false },
+		queues:      map[string]*watchedQueue{},
+	}
 }
 
 // add watches the dead-letter queue of a source queue, and registers a gauge of its depth. published returns how many
@@ -100,6 +107,7 @@ func (w *deadLetterWatch) run(ctx context.Context) {
 
 		readCtx, cancel := context.WithTimeout(ctx, deadLetterTimeout)
 		counts := w.countQueues(readCtx, due)
+		w.doubtEmptyQueues(readCtx, due, counts)
 		w.addMarkedReaders(readCtx, due, counts)
 		w.recordCounts(readCtx, due, counts)
 		cancel()
@@ -111,10 +119,44 @@ func (w *deadLetterWatch) run(ctx context.Context) {
 func (w *deadLetterWatch) readOnDemand(ctx context.Context, queues []string) map[string]int {
 	due := w.takeDue(onDemand)
 	counts := w.countQueues(ctx, slices.Concat(queues, due))
+	w.doubtEmptyQueues(ctx, due, counts)
 	w.addMarkedReaders(ctx, due, counts)
 	w.recordCounts(ctx, due, counts)
 
 	return counts.Depths()
+}
+
+// doubtEmptyQueues marks those of the named queues as down in counts that only seem to have become empty. A node
+// reports a quorum queue as empty if it does not reach the queue's leader.
+func (w *deadLetterWatch) doubtEmptyQueues(ctx context.Context, names []string, counts broker.QueueCounts) {
+	var nothing broker.QueueCount
+
+	for _, name := range names {
+		count, found := counts[name]
+		previous := w.depth(name)
+		wasEmpty := previous != nil && *previous == 0
+		if !found || count != nothing || wasEmpty {
+			continue
+		}
+
+		if w.isDown(ctx, name) {
+			counts[name] = broker.QueueCount{Down: true}
+			continue
+		}
+
+		source := w.queues[name].sources[0] // never changed while the watch runs
+		if previous == nil || !w.shouldShow(source) {
+			continue
+		}
+
+		// Count again, beside the source queue: a node that is cut off does not show that queue's consumer either.
+		again := w.countQueues(ctx, []string{name, source})
+		if again[name] != nothing {
+			counts[name] = again[name]
+		} else if sourceCount, exists := again[source]; again == nil || exists && sourceCount == nothing {
+			counts[name] = broker.QueueCount{Down: true}
+		}
+	}
 }
 
 // addMarkedReaders adds the commands and consoles that read the named queues to their consumers in counts. A classic
@@ -125,7 +167,7 @@ func (w *deadLetterWatch) addMarkedReaders(ctx context.Context, names []string, 
 	for _, name := range names {
 		count, found := counts[name]
 		previous := w.depth(name)
-		hasShrunk := found && previous != nil && count.Ready < *previous
+		hasShrunk := found && !count.Down && previous != nil && count.Ready < *previous
 		marker, canHaveMarker := broker.ReadersMarker(name)
 		if !hasShrunk || count.Consumers > 0 || !canHaveMarker {
 			continue
@@ -162,7 +204,7 @@ func (w *deadLetterWatch) takeDue(trigger readTrigger) (due []string) {
 }
 
 // recordCounts stores the result of reading the named queues. A queue that the broker's answer lacks counts as refused.
-// If the broker gave no answer, the last depth is kept, because an outage removes no dead letter.
+// If the broker gave no answer or the queue is down, the last depth is kept, because an outage removes no dead letter.
 // ctx is the context of the reading: if it has ended, the answer may be incomplete.
 func (w *deadLetterWatch) recordCounts(ctx context.Context, names []string, counts broker.QueueCounts) {
 	w.mu.Lock()
@@ -172,6 +214,10 @@ func (w *deadLetterWatch) recordCounts(ctx context.Context, names []string, coun
 		queue := w.queues[name]
 		count, found := counts[name]
 		brokerAnswered := counts != nil && ctx.Err() == nil
+
+		if count.Down {
+			continue
+		}
 
 		if found {
 			queue.record(count)

@@ -100,6 +100,8 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	}
 
 	p.deadLetters = newDeadLetterWatch(broker.New(cfg).CountQueues)
+	p.deadLetters.isDown = func(ctx context.Context, queue string) bool { return policy.ReadOutage(ctx, cfg, queue) != "" }
+	p.deadLetters.shouldShow = p.shouldShowConsumer
 	if err := p.addQueues(shared, metrics); err != nil {
 		return nil, err
 	}

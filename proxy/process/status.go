@@ -74,7 +74,9 @@ func (p *Process) reportPublishing(s *status.Status) {
 func (p *Process) reportQueue(s *status.Status, index int) {
 	queue := p.Queues[index].Status()
 	queue.Rates = p.History.Recent(index).RatesByName()
-	queue.Depth = p.depths.get(queue.Name)
+	if queue.Consumer.Why != broker.ErrQueueUnreachable.Why() { // a queue that is down counts 0
+		queue.Depth = p.depths.get(queue.Name)
+	}
 	p.deadLetters.report(&queue)
 	s.Queues = append(s.Queues, queue)
 
@@ -118,6 +120,10 @@ func reportDependencies(s *status.Status, queue *status.Queue) {
 
 	if queue.Bindings != nil {
 		reportIfDown(s, "bindings of queue "+queue.Name, *queue.Bindings)
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(queue.QueuesDown)) {
+		s.Missing = append(s.Missing, "queue "+name+": down, because "+queue.QueuesDown[name])
 	}
 
 	reportIfDown(s, "dead letters of queue "+queue.Name, queue.DeadLetters)
@@ -185,4 +191,12 @@ func (p *Process) isPausedByDrain() bool {
 		}
 	}
 	return len(p.Queues) > 0
+}
+
+// shouldShowConsumer reports whether a node that reaches a source queue would count a consumer, or the queue is down.
+func (p *Process) shouldShowConsumer(source string) bool {
+	index := slices.Index(p.Cfg.QueueNames, source)
+	consumer := p.Queues[index].Dependencies().Consumer.Status()
+
+	return consumer.Up || consumer.Why == broker.ErrQueueUnreachable.Why()
 }

@@ -107,6 +107,9 @@ func (r *Redrive) runPass(ctx context.Context, cfg *config.Config, pass *reader.
 		return err
 	}
 
+	if pass.Delayed {
+		r.out.printWarning(reader.DelayedNotice)
+	}
 	if r.unsearched > 0 {
 		r.out.printWarning(letter.UnsearchedNotice(r.unsearched))
 	}

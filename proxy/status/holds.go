@@ -26,6 +26,7 @@ func holds() []Condition {
 		{"service", SeverityStopped, serviceDown},
 		{"table", SeverityStopped, tableNotExamined},
 		{"policy", SeverityStopped, refusedByPolicy},
+		{"lost-consumer", SeverityStopped, awaitsLostConsumer},
 		{"kept-copies", SeverityStopped, keptCopiesFillMemory},
 	}
 }

@@ -94,6 +94,8 @@ func Conditions() []Condition {
 		{"brake", SeveritySlowed, brakeOn},
 		{"memory", SeveritySlowed, memoryShort},
 		{"bindings", SeverityWarning, bindingFails},
+		{"own-queue-down", SeverityWarning, ownQueuesDown},
+		{"kept-by-lost-consumer", SeverityWarning, lostConsumerKeepsMessages},
 		{"dead-letter-publishing", SeverityWarning, deadLetterPublishingDown},
 		{"wait-queue-publishing", SeverityWarning, waitQueuePublishingDown},
 		{"work-queue", SeverityWarning, workQueueDown},

@@ -72,6 +72,9 @@ type Queue struct {
 
 	InWaitQueues int `json:"messages_in_wait_queues,omitempty"` // at the latest count
 
+	QueuesDown   map[string]string `json:"queues_down,omitempty"`   // why each wait or dead-letter queue is down, by its name
+	LostConsumer string            `json:"lost_consumer,omitempty"` // until when the broker keeps its messages; with ORDERING, see HeldBy
+
 	Symptoms symptom.Report `json:"symptoms"`
 
 	WithoutID *WithoutID       `json:"forwarded_without_id,omitempty"` // nil until a message is forwarded without an ID

@@ -113,11 +113,12 @@ func (c *connection) timeOut(done <-chan struct{}, timedOut chan struct{}) {
 }
 
 // noteResult tells the watchdog of a confirm, or of a refusal that a node without a majority can cause.
-func (c *connection) noteResult(err error) {
+func (c *connection) noteResult(queue string, err error) {
 	switch {
 	case err == nil:
 		c.watchdog.NoteConfirm()
 	case errors.Is(err, ErrNacked), broker.IsQueueDown(err):
+		c.watchdog.SetWitness(queue)
 		c.watchdog.NoteRefusal()
 	}
 }

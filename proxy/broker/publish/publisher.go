@@ -114,7 +114,7 @@ func (p *Publisher) publish(ctx context.Context, queue string, send sendFunc) er
 		p.work.Go(func() { conn.timeOut(done, timedOut) })
 
 		err := send(conn, timedOut)
-		conn.noteResult(err)
+		conn.noteResult(queue, err)
 		conn.closeIfBroken(err)
 
 		result <- err

@@ -73,6 +73,9 @@ func (s *Session) Observe(observer Observer) { s.observer = observer }
 // settlements that it has deferred. HurryOn must be called before Run.
 func (s *Session) HurryOn(abort <-chan struct{}) { s.abort = abort }
 
+// Unsettled returns how many deliveries were with their handlers when the session ended. Call it after Run.
+func (s *Session) Unsettled() int { return s.inFlight }
+
 // Run calls start for each delivery, and sends the settlements. The context given to start ends with drainCtx or with
 // the session.
 //

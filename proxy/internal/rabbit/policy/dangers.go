@@ -128,6 +128,11 @@ func (f *dangerFinder) checkDeadLetterQueue() {
 
 	f.checkExpiry("the queue and its dead letters")
 
+	if delay, ok := f.queue.returnDelay(); ok {
+		const effect = "reading dead letters hides them for a while, so that commands and the page find none"
+		f.warn(delay, effect, f.adviseRemoving(delay))
+	}
+
 	// Warn only of a limit that is certainly in force. An unread policy may lift the broker's default limit.
 	// No policy can lift a limit that the queue was declared with.
 	limit, hasLimit := f.queue.deliveryLimit()

@@ -21,3 +21,17 @@ func DeadLetterReturnsUnlimited(ctx context.Context, cfg *config.Config, queue *
 
 	return limitsOf(reading, slices.Concat(named, matched), guessed).Unlimited()
 }
+
+// HidesReadDeadLetters reports whether the management API shows that a queue's dead-letter queue delays the dead letters
+// that a reader returns. version is the broker's VersionNumber.
+func HidesReadDeadLetters(ctx context.Context, cfg *config.Config, queue *config.Queue, version int) bool {
+	if version < versionUncountedNacks { // earlier versions have no delayed retries
+		return false
+	}
+
+	possible, _ := readBriefly(ctx, cfg, queue).rulesOf(Declared{Name: queue.DeadLetterQueue}, version)
+	return slices.ContainsFunc(possible, func(rules queueRules) bool {
+		_, delays := rules.returnDelay()
+		return delays
+	})
+}

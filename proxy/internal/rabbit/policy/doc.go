@@ -8,6 +8,8 @@
 // A reading includes the exchanges, bindings and queues behind a source queue's dead-letter exchange. [Verdict.Routes]
 // follows a routing key through them, without a request.
 //
+// The Reader also asks for the members of the queues, which package members judges.
+//
 // The process runs [Reader.Run]. If the API fails, the last [Reading] stays in force. Consuming waits at most 5 seconds
 // for the first reading; only rejects may have to wait longer. Of policies with tied priorities, the most dangerous is
 // assumed to apply.

@@ -11,6 +11,7 @@ import (
 
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/base/wait"
+	"rabbitonce/proxy/internal/rabbit/members"
 )
 
 // Guard keeps the verdict of one source queue current, and reports each danger when it begins and ends. It is safe for
@@ -21,6 +22,7 @@ type Guard struct {
 	gauge   *prometheus.GaugeVec // may be nil
 	ready   <-chan struct{}      // nil if no reading will come
 	verdict atomic.Pointer[Verdict]
+	members atomic.Pointer[members.Reading] // nil until the first reading
 
 	deadLetters *capacity // nil if no reading will come
 

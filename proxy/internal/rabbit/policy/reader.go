@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -43,6 +44,7 @@ type Reader struct {
 	failing  bool // the latest attempt failed; owned by Run
 
 	dangers *prometheus.GaugeVec
+	down    *prometheus.GaugeVec
 	up      prometheus.Gauge
 }
 
@@ -59,6 +61,10 @@ func NewReader(
 
 	if cfg.ManagementURL != "" {
 		r.ready = make(chan struct{})
+		r.down = metrics.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "rabbitonce_queue_down",
+			Help: "1 for each wait or dead-letter queue that is down.",
+		}, []string{"queue", "affected_queue"})
 		r.up = metrics.NewGauge(prometheus.GaugeOpts{
 			Name: "rabbitonce_management_up",
 			Help: "1 while policies can be read.",
@@ -113,13 +119,17 @@ func (r *Reader) Warnings() (lines []string) {
 	return lines
 }
 
-// Run reads the policies every minute and passes them to the guards, until ctx ends.
+// Run reads the policies every minute, and the members more often, and passes them to the guards until ctx ends.
 // Without RABBITMQ_MANAGEMENT_URL it only logs that policies are unchecked.
 func (r *Reader) Run(ctx context.Context) {
 	if !r.hasAPI() {
 		r.log.Info("policies are unchecked: to have the broker's policies checked, set RABBITMQ_MANAGEMENT_URL")
 		return
 	}
+
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() { r.watchMembers(ctx) })
 
 	// Consumers may start after the first attempt, or after startWait if that attempt hangs.
 	startup, endStartup := context.WithTimeout(ctx, startWait)

@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -182,7 +183,8 @@ func TestTheBrokerDecidesWhatAPatternCannot(t *testing.T) {
 			a, cfg := newAPI(t, strings.Replace(delaying, "^orders$", "^(?!amq)", 1), "ORDERING=queue")
 			a.answer(ordersPath, says(answer))
 			_, g, _ := run(t, cfg)
-			if warned := len(g.Verdict().Dangers) > 0; (g.OrderingRefusal() != nil) != refused || warned == strings.Contains(answer, "null") {
+			warned := slices.ContainsFunc(g.Verdict().Dangers, func(d Danger) bool { return d.Queue == "orders" })
+			if (g.OrderingRefusal() != nil) != refused || warned == strings.Contains(answer, "null") {
 				t.Errorf("%s: %v", answer, g.Verdict().Dangers)
 			}
 		})

@@ -20,6 +20,8 @@ const (
 	keyStrategy        = "dead-letter-strategy"
 	keyDelayedRetry    = "delayed-retry-type"
 	keyConsumerTimeout = "consumer-timeout"
+
+	keyDisconnectedTimeout = "consumer-disconnected-timeout"
 )
 
 // keyAlternate is both a key of a policy and an argument of an exchange.
@@ -44,6 +46,8 @@ const (
 	versionClassicLeaderLocator = 400
 	// From this version, a nack does not count towards the delivery limit.
 	versionUncountedNacks = 403
+	// From this version, a quorum queue keeps the deliveries of a consumer whose node it has lost.
+	versionDisconnectedTimeout = 403
 )
 
 // Declared is how a queue was declared.
@@ -168,6 +172,12 @@ func (r queueRules) deliveryLimit() (limit setting, limited bool) {
 
 	limit, found := r.numberSetting(keyDeliveryLimit)
 	return limit, found && limit.number < harmlessDeliveryLimit
+}
+
+// returnDelay returns the setting by which the queue delays a message that is returned with a nack, if there is one.
+func (r queueRules) returnDelay() (setting, bool) {
+	delay, _ := r.textSetting(keyDelayedRetry)
+	return delay, r.Type == broker.TypeQuorum && (delay.text == "all" || delay.text == "returned")
 }
 
 // dropHeadLimits returns the length limits at which the queue deletes its oldest message.

@@ -3,6 +3,7 @@ package policy
 import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/rabbit/members"
 )
 
 // Use is something that the process does with a queue, and can refuse to do.
@@ -48,6 +49,9 @@ type Broker struct {
 
 	HasAPI         bool // RABBITMQ_MANAGEMENT_URL is set, so a reading is expected
 	OtherConsumers bool // the source queue is ordered, and has consumers outside this process
+	LostConsumer   bool // one of those may be a consumer that this process has lost
+
+	Gaps []members.Gap // these come from the management API
 }
 
 // declared returns what AMQP has shown of a queue, which may be nothing but its name.
@@ -75,6 +79,8 @@ func Judge(reading *Reading, cfg *config.Queue, known Broker) *Verdict {
 		}
 		verdict.addQueue(queue, roleWait, known, func(f *dangerFinder) { f.checkWaitQueue(cfg.Retry.MaxAge) })
 	}
+
+	verdict.addGaps(known.Gaps)
 	return verdict
 }
 
@@ -85,7 +91,7 @@ func (v *Verdict) addSource(cfg *config.Queue, known Broker) {
 	v.addQueue(queue, roleSource, known, func(f *dangerFinder) {
 		f.checkSource(cfg)
 		if known.OtherConsumers {
-			f.checkOtherConsumers()
+			f.checkOtherConsumers(known.LostConsumer)
 		}
 	})
 	v.Source = v.Limits[cfg.Name]

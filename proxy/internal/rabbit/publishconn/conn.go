@@ -13,7 +13,7 @@ import (
 type Conn struct {
 	*broker.Connection
 	Alarm     *Alarm
-	Watchdog  *Watchdog // closes the connection if publishing stalls and there is another host
+	Watchdog  *Watchdog // closes the connection if publishing stalls, and another node may do better
 	FrameSize int       // the limit for a message's properties and headers together
 }
 
@@ -27,23 +27,53 @@ func Dial(ctx context.Context, b *broker.Broker, purpose broker.Purpose, log *sl
 	notices := conn.NotifyBlocked(make(chan broker.Blocking, 1))
 	alarm := NewAlarm(notices)
 
-	leaveHost := func() {
-		if conn.IsClosed() || len(b.Hosts()) <= 1 {
-			return
-		}
-
-		log.Warn("the broker's node confirms no messages: publishing through another host",
-			"host", broker.HostOf(conn), "connection", string(purpose),
-			"hint", "run rabbitmq-diagnostics cluster_status. If the cluster is sound, a target queue is full or down")
-		b.LeaveHost(conn)
-	}
-
-	return &Conn{
+	dialed := &Conn{
 		Connection: conn,
 		Alarm:      alarm,
-		Watchdog:   NewWatchdog(alarm, leaveHost),
 		FrameSize:  cmp.Or(conn.Config.FrameSize, broker.DefaultFrameSize),
-	}, nil
+	}
+	dialed.Watchdog = NewWatchdog(alarm, func() { dialed.leaveNode(b, purpose, log) })
+	return dialed, nil
+}
+
+// leaveNode closes a connection on which publishing has stalled, so that the next one can reach another node.
+func (c *Conn) leaveNode(b *broker.Broker, purpose broker.Purpose, log *slog.Logger) {
+	attributes := []any{
+		"host", broker.HostOf(c.Connection), "connection", string(purpose),
+		"hint", "run rabbitmq-diagnostics cluster_status. If the cluster is sound, a target queue is full or down",
+	}
+
+	switch {
+	case c.IsClosed():
+	case len(b.Hosts()) > 1:
+		log.Warn("the broker's node confirms no messages: publishing through another host", attributes...)
+		b.LeaveHost(c.Connection)
+	case c.mayBeCutOff(): // no warning, because the address may be a single node's, and the failed publish has one
+		log.Info("the broker's node confirms no messages: connecting again, which may reach another node", attributes...)
+		c.Disconnect()
+	}
+}
+
+// mayBeCutOff reports whether the stall can be the node's fault. A node that refuses messages, but counts the witness
+// queue, is in contact with its cluster: the refusals come from a full queue.
+func (c *Conn) mayBeCutOff() bool {
+	if c.Watchdog.missedConfirm.Load() {
+		return true
+	}
+
+	witness := c.Watchdog.witness.Load()
+	if witness == nil {
+		return false
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), broker.FailoverTimeout)
+	defer cancel()
+
+	ready, consumers, err := broker.CountQueueContext(ctx, c.Connection, *witness)
+	if err != nil {
+		return broker.IsQueueDown(err) || ctx.Err() != nil
+	}
+	return ready == 0 && consumers == 0
 }
 
 // Disconnect closes the connection, which fails every call that waits on it.

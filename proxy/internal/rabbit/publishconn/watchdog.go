@@ -29,9 +29,12 @@ type Watchdog struct {
 	alarm   *Alarm
 	onStall func()
 
-	// A confirm resets both to nil.
-	firstRefusal atomic.Pointer[time.Time]
-	suspectedAt  atomic.Pointer[time.Time]
+	witness atomic.Pointer[string] // see SetWitness; may be nil
+
+	// A confirm resets these.
+	firstRefusal  atomic.Pointer[time.Time]
+	suspectedAt   atomic.Pointer[time.Time]
+	missedConfirm atomic.Bool // the suspicion rests on more than refusals
 }
 
 // NewWatchdog returns a Watchdog that calls onStall if publishing fails for stallTimeout, unless the broker's alarm
@@ -48,10 +51,17 @@ func (w *Watchdog) NoteConfirm() {
 
 	w.firstRefusal.Store(nil)
 	w.suspectedAt.Store(nil)
+	w.missedConfirm.Store(false)
 }
 
 // NoteMissingConfirm notes that a message got no confirm in time.
-func (w *Watchdog) NoteMissingConfirm() { w.expectConfirmWithin(stallTimeout) }
+func (w *Watchdog) NoteMissingConfirm() {
+	w.missedConfirm.Store(true)
+	w.expectConfirmWithin(stallTimeout)
+}
+
+// SetWitness names a queue that has messages or consumers if a full queue causes the refusals: at best that queue.
+func (w *Watchdog) SetWitness(queue string) { w.witness.Store(&queue) }
 
 // NoteRefusal notes that a message was nacked or found its queue down. Only refusals that go on raise a suspicion:
 // the broker has answered, so silence afterwards may just mean that nothing is published.
@@ -82,8 +92,13 @@ func (w *Watchdog) expectConfirmWithin(timeout time.Duration) {
 
 	time.AfterFunc(timeout, func() {
 		noConfirmSince := w.suspectedAt.CompareAndSwap(suspectedAt, nil)
-		if noConfirmSince && !w.alarm.wasActiveSince(*suspectedAt) {
+		if !noConfirmSince {
+			return
+		}
+
+		if !w.alarm.wasActiveSince(*suspectedAt) {
 			w.onStall()
 		}
+		w.missedConfirm.Store(false)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -12,7 +13,9 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/base/wait"
+	"rabbitonce/proxy/internal/rabbit/members"
 	"rabbitonce/proxy/internal/rabbit/policy"
+	"rabbitonce/proxy/internal/rabbit/reach"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/internal/tools/deadletters/reader"
 	"rabbitonce/proxy/republish"
@@ -37,6 +40,9 @@ const (
 
 // HeldNotice explains Scan.Held to the operator.
 const HeldNotice = reader.HeldNotice
+
+// DelayedNotice explains Scan.Delayed to the operator.
+const DelayedNotice = reader.DelayedNotice
 
 // ErrInterrupted is wrapped by the error of a call whose context has ended.
 var ErrInterrupted = reader.ErrInterrupted
@@ -95,8 +101,12 @@ func (q *Queue) ReturnWarning(ctx context.Context) string {
 // Depth counts the ready messages of the dead-letter queue without reading them. The count includes copies and the dead
 // letters of other source queues. held is true if another reader may hold further messages.
 func (q *Queue) Depth(ctx context.Context) (ready int, held bool, err error) {
-	source, _, err := reader.Connect(q.cfg, q.settings).OpenSource(ctx, q.settings.DeadLetterQueue)
-	if broker.HasCode(err, broker.NotFound) && q.isDeclaredOnDemand() {
+	name := q.settings.DeadLetterQueue
+	client := reader.Connect(q.cfg, q.settings)
+	reach.AvoidCutOffHosts(ctx, client, "redrive", name)
+
+	source, _, err := client.OpenSource(ctx, name)
+	if broker.EndReasonOf(err) == broker.EndQueueMissing && q.isDeclaredOnDemand() {
 		return 0, false, nil // nothing was dead-lettered yet
 	}
 	if err != nil {
@@ -108,7 +118,15 @@ func (q *Queue) Depth(ctx context.Context) (ready int, held bool, err error) {
 	defer cancelAbort()
 
 	// Announce makes this reader known, waits briefly for another reader to end, and counts the messages.
-	return source.Announce(ctx, otherReaderTimeoutForDepth)
+	ready, held, err = source.Announce(ctx, otherReaderTimeoutForDepth)
+	if err != nil || ready > 0 || held {
+		return ready, held, err
+	}
+
+	if outage := policy.ReadOutage(ctx, q.cfg, name); outage != "" {
+		return 0, false, fmt.Errorf("the queue %s is down, because %s: %s", name, outage, members.DownRemedy)
+	}
+	return 0, false, nil
 }
 
 // Scan says how much of the dead-letter queue a pass has covered.
@@ -123,6 +141,9 @@ type Scan struct {
 	// Held is true if another reader holds dead letters, which the pass has not seen. Show HeldNotice then, and never
 	// say that there are no dead letters.
 	Held bool `json:"held"`
+
+	// Delayed is true if the queue hides dead letters for a while after they were read. Show DelayedNotice then.
+	Delayed bool `json:"delayed,omitempty"`
 }
 
 // noLimit makes browse read the whole queue.
@@ -182,6 +203,7 @@ func (q *Queue) runPass(ctx context.Context, plan reader.Plan, onProgress Progre
 		OtherQueues: pass.OtherQueues,
 		Arrived:     pass.Arrived,
 		Held:        pass.OtherReader,
+		Delayed:     pass.Delayed,
 	}, err
 }
 

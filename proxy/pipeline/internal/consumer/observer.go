@@ -18,11 +18,15 @@ const (
 	recheckDelay = 2 * time.Second
 )
 
+var errMinority = queueDownError("the management API shows no majority of the queue's members online")
+
 // sample is what the broker and the process know about a session's queue at one moment.
 type sample struct {
 	ready     int
 	consumers int
 	err       error // of the broker's count
+
+	leadsMinority bool // by the management API; such a leader reports its last counts
 
 	ownConsumers    int
 	delivered       bool // the session has had a delivery since the previous sample
@@ -44,7 +48,7 @@ func (s sample) health() health {
 	switch {
 	case s.delivered || s.awaitsMemory:
 		return healthy
-	case s.seemsUnreachable():
+	case s.seemsUnreachable() || s.leadsMinority:
 		return unreachable
 	case !s.hasUnsettled && s.seemsLost():
 		return lost
@@ -90,7 +94,7 @@ func (o *observer) check(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	o.reportReachability(first.health())
+	o.reportReachability(first)
 
 	latest := first
 	if first.health() == lost || (o.othersBreakOrder() && first.hasOthers()) {
@@ -127,6 +131,7 @@ func (o *observer) takeSample(ctx context.Context) sample {
 	}
 
 	s.delivered = o.session.Deliveries.Load() != before
+	s.leadsMinority = q.Loop.Guard.SourceMembers().LeadsMinority
 	s.ownConsumers = q.Keeper.OwnConsumers()
 	s.expectsDelivery = q.Keeper.Facts().ServesAllConsumers() && q.Oversized.Count() == 0
 	return s
@@ -134,12 +139,16 @@ func (o *observer) takeSample(ctx context.Context) sample {
 
 // reportReachability shows an unreachable queue as down. The session stays open, because the broker resumes its
 // deliveries when the queue has a majority again. Package failover looks for a better node.
-func (o *observer) reportReachability(current health) {
+func (o *observer) reportReachability(latest sample) {
 	state := o.source.State
+	current := latest.health()
+	staysUnreachable := current == unreachable && o.previous == unreachable
 
 	switch {
 	case o.source.Loop.Pause.IsPaused(): // the status has to show that instead
-	case current == unreachable && o.previous == unreachable:
+	case staysUnreachable && latest.leadsMinority:
+		state.Down(errMinority)
+	case staysUnreachable:
 		state.Down(broker.ErrQueueUnreachable)
 	case state.Status().Why == broker.ErrQueueUnreachable.Why():
 		state.Up()

@@ -43,6 +43,14 @@ func (p *Progress) Deliveries() uint64 {
 	return p.earlier + p.latest.Deliveries.Load()
 }
 
+// latestDeliveries returns how many deliveries the latest session has received. There must have been a session.
+func (p *Progress) latestDeliveries() uint64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	return p.latest.Deliveries.Load()
+}
+
 // isConnected reports whether the connection of the latest session is still open.
 func (p *Progress) isConnected() bool {
 	p.mu.Lock()

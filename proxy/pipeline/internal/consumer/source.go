@@ -17,6 +17,7 @@ import (
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/pipeline/internal/delivery"
+	"rabbitonce/proxy/pipeline/internal/lostconsumer"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/oversized"
 	"rabbitonce/proxy/pipeline/internal/retry"
@@ -61,6 +62,7 @@ type SourceOptions struct {
 	Observer  session.Observer
 	Handlers  *delivery.Handlers
 	Replies   *ReplyWatch
+	Lost      *lostconsumer.Tracker
 	Advisor   *Advisor // nil unless DEDUP_MODE=observe
 }
 
@@ -75,8 +77,11 @@ type Source struct {
 	yielding bool // the brake is on, and the replica leaves the messages to other consumers
 	peers    peers
 
-	undecodable    undecodable // owned by the goroutine of Loop.Run
-	logFirstReturn sync.Once   // for the first message that returns from a wait queue or a redrive
+	// The goroutine of Loop.Run owns these.
+	undecodable undecodable
+	opened      *session.Session // nil unless the latest Open has succeeded
+
+	logFirstReturn sync.Once // for the first message that returns from a wait queue or a redrive
 }
 
 // NewSource returns a Source with the Order that newOrder builds for it.
@@ -89,6 +94,8 @@ func NewSource(opts SourceOptions, newOrder func(*Source) Order) *Source {
 
 // Open implements Queue. It starts a consumer on the source queue, and returns its session.
 func (q *Source) Open(ctx context.Context) (*session.Session, error) {
+	q.opened = nil
+
 	fetchSingly, err := q.awaitBrake(ctx)
 	if err != nil {
 		return nil, err
@@ -99,9 +106,13 @@ func (q *Source) Open(ctx context.Context) (*session.Session, error) {
 		prefetch = 1
 	}
 
-	consumer, err := q.Keeper.Consume(ctx, q.Cfg.Name, prefetch)
+	consumer, err := q.Lost.Consume(ctx, func() (*broker.Consumer, error) { return q.startConsumer(ctx, prefetch) })
 	if err != nil {
 		return nil, err
+	}
+	if q.Keeper.Facts().Type == broker.TypeStream { // a session would notice that only with the first delivery
+		consumer.Close()
+		return nil, broker.ErrStream
 	}
 
 	q.Binder.BindSoon()
@@ -121,6 +132,8 @@ func (q *Source) Open(ctx context.Context) (*session.Session, error) {
 	s.Slots = flow.WorkerSlots(q.Cfg.Forward) * messagesPerSlot
 	s.Ordered = q.Cfg.Ordering.Enabled()
 	s.Limits = q.Limits
+
+	q.opened = s
 	return s, nil
 }
 
@@ -153,6 +166,10 @@ func (q *Source) Receive(arrival message.Arrival) {
 
 // Ended implements Queue. It reports that a session ended with err, and returns the wait before the next session.
 func (q *Source) Ended(err error, handled bool, delays *backoff.Backoff) time.Duration {
+	if q.opened != nil {
+		q.Lost.NoteEnd(q.opened, q.Progress.latestDeliveries(), err)
+	}
+
 	if errors.Is(err, retry.ErrBrakeChanged) {
 		return 0 // the session ended on purpose, and Open waits for the brake
 	}

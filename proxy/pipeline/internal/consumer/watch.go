@@ -17,6 +17,7 @@ const existenceInterval = 5 * time.Second
 func (q *Source) Watch(ctx context.Context, s *Session) {
 	q.Progress.Track(ctx, s)
 	q.observe(ctx, s)
+	q.Lost.Watch(ctx, &s.WaitGroup, s.Deliveries.Load)
 
 	if !q.Cfg.Ordering.Enabled() {
 		q.watchBrake(ctx, s)

@@ -28,7 +28,13 @@ type Cluster struct {
 	dialer *broker.Broker
 
 	mu    sync.Mutex
-	hosts map[string]*host // by address
+	hosts map[target]*host
+}
+
+// target names one connection of a Cluster. Behind a load balancer, there are several samples of one address.
+type target struct {
+	address string
+	sample  int
 }
 
 // host is the connection to one address.
@@ -41,13 +47,13 @@ type host struct {
 
 // NewCluster returns a Cluster that has not connected yet.
 func NewCluster(dialer *broker.Broker) *Cluster {
-	return &Cluster{dialer: dialer, hosts: map[string]*host{}}
+	return &Cluster{dialer: dialer, hosts: map[target]*host{}}
 }
 
 // count asks one host about a queue. ok is false if the host could not be asked.
-func (c *Cluster) count(ctx context.Context, address, queue string) (result counts, ok bool) {
+func (c *Cluster) count(ctx context.Context, to target, queue string) (result counts, ok bool) {
 	askedAt := time.Now()
-	host := c.hostAt(address)
+	host := c.hostAt(to)
 	if err := host.lock.Take(ctx); err != nil {
 		return counts{}, false
 	}
@@ -63,7 +69,7 @@ func (c *Cluster) count(ctx context.Context, address, queue string) (result coun
 	}
 
 	if host.conn == nil || host.conn.IsClosed() {
-		conn, err := c.dialer.DialAddress(ctx, address, forComparing)
+		conn, err := c.dialer.DialAddress(ctx, to.address, forComparing)
 		if err != nil {
 			host.redialAt = time.Now().Add(redialDelay)
 			return counts{}, false
@@ -80,14 +86,14 @@ func (c *Cluster) count(ctx context.Context, address, queue string) (result coun
 	return result, err == nil
 }
 
-func (c *Cluster) hostAt(address string) *host {
+func (c *Cluster) hostAt(to target) *host {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if c.hosts[address] == nil {
-		c.hosts[address] = &host{lock: make(wait.Semaphore, 1)}
+	if c.hosts[to] == nil {
+		c.hosts[to] = &host{lock: make(wait.Semaphore, 1)}
 	}
-	return c.hosts[address]
+	return c.hosts[to]
 }
 
 // disconnect closes all connections. It waits for calls in progress, whose contexts should have ended.

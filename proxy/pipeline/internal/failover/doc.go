@@ -11,6 +11,7 @@
 //
 // While a queue gets no deliveries, its [Watch] compares the counts of its node with those of the other hosts in
 // RABBITMQ_URL. A trial consumer would be a surer test, but could take a message and use up its delivery limit.
+// With a single address, a [Balancer] compares them with those of new connections.
 //
 // Publishers notice such a node by their missing confirms: see Watchdog in proxy/internal/rabbit/publishconn.
 package failover

@@ -26,6 +26,8 @@ const (
 
 	// restAfterMove spaces the moves of a queue, because each move counts towards the delivery limit of its messages.
 	restAfterMove = time.Minute
+
+	cutOffHint = "run rabbitmq-diagnostics cluster_status, and check the network between the nodes"
 )
 
 // Watch moves one queue to another host when its node is cut off. It does not depend on a session, because on such a
@@ -80,8 +82,7 @@ func (w *Watch) moveIfCutOff(ctx context.Context, earlierDeliveries uint64) {
 	}
 
 	w.Log.Warn("the broker's node is cut off from the queue: moving to another host",
-		"host", broker.HostOf(conn), "affected_queue", w.Queue,
-		"hint", "run rabbitmq-diagnostics cluster_status, and check the network between the nodes")
+		"host", broker.HostOf(conn), "affected_queue", w.Queue, "hint", cutOffHint)
 	w.leaveHostOf(conn)
 	_ = backoff.Sleep(ctx, restAfterMove) // delays the next check, unless the watch ends
 }
@@ -100,20 +101,26 @@ func (w *Watch) leaveHostOf(conn *broker.Connection) {
 // compareHosts reports whether the host of conn is cut off from the queue, while other hosts reach it.
 func (w *Watch) compareHosts(ctx context.Context, conn *broker.Connection) (cutOff bool) {
 	otherHosts := slices.DeleteFunc(w.Broker.Hosts(), func(host string) bool { return host == broker.HostOf(conn) })
-	began := time.Now()
 
 	first, ok := w.askHosts(ctx, conn, otherHosts)
 	if !ok || !first.upholdsSuspicion(first) {
 		return false
 	}
+
 	answeringHosts := slices.Sorted(maps.Keys(first.others))
+	return confirmSuspicion(ctx, first, func() (round, bool) { return w.askHosts(ctx, conn, answeringHosts) })
+}
+
+// confirmSuspicion reports whether further rounds show that the own host is cut off. ask makes one round.
+func confirmSuspicion(ctx context.Context, first round, ask func() (round, bool)) (cutOff bool) {
+	began := time.Now()
 
 	for range rounds - 1 {
 		if err := backoff.Sleep(ctx, roundInterval); err != nil {
 			return false
 		}
 
-		next, ok := w.askHosts(ctx, conn, answeringHosts)
+		next, ok := ask()
 		if !ok || !next.upholdsSuspicion(first) {
 			return false
 		}
@@ -141,7 +148,7 @@ func (w *Watch) askHosts(ctx context.Context, conn *broker.Connection, otherHost
 	agreeing := 0
 
 	for _, address := range otherHosts {
-		other, answered := w.Cluster.count(ctx, address, w.Queue)
+		other, answered := w.Cluster.count(ctx, target{address: address}, w.Queue)
 		if !answered {
 			continue
 		}
@@ -169,5 +176,5 @@ func (w *Watch) askOwnHost(ctx context.Context, conn *broker.Connection) (own co
 		w.unanswered = conn
 	}
 
-	return w.Cluster.count(ctx, broker.HostOf(conn), w.Queue)
+	return w.Cluster.count(ctx, target{address: broker.HostOf(conn)}, w.Queue)
 }

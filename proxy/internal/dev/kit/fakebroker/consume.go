@@ -104,12 +104,25 @@ func (ch *channel) consume(d *decoder) error {
 	c.priority, _ = integer(arguments["x-priority"])
 	credit, _ := arguments["x-credit"].(amqp.Table)
 	c.noCredit = number(credit["credit"]) == 0 && !ch.conn.broker.since(4, 0)
-	ch.consumers[tag] = c
-	q.consumers = append(q.consumers, c)
-	if bits&8 == 0 {
-		ch.send(basicConsumeOK, func(e *encoder) { e.shortstr(tag) })
+
+	start := func() {
+		if ch.conn.stage != isOpen { // the client has given up
+			return
+		}
+
+		ch.consumers[tag] = c
+		q.consumers = append(q.consumers, c)
+		if bits&8 == 0 {
+			ch.send(basicConsumeOK, func(e *encoder) { e.shortstr(tag) })
+		}
+		q.settle()
 	}
-	q.settle()
+
+	if q.hasLeader() {
+		start()
+	} else {
+		q.awaitingLeader = append(q.awaitingLeader, start)
+	}
 	return nil
 }
 

@@ -42,8 +42,10 @@ func (b *Broker) answer(r *http.Request) (status int, body any) {
 		switch resource := parts[1] + parts[3]; {
 		case name == "" && (resource == "policies" || resource == "operator-policies"):
 			body = b.listPolicies(resource != "policies")
+		case name == "" && resource == "queues":
+			body = b.listQueues()
 		case resource == "queues":
-			body = b.describeQueue(name)
+			body = b.describeQueue(name, !r.URL.Query().Has("disable_stats"))
 		case resource == "exchanges/bindings/source":
 			body = b.listBindings(func(o object) bool { return cmp.Or(o["source"].(string), "amq.default") == name })
 		case resource == "queues/bindings" && b.queues[name] != nil:
@@ -72,7 +74,17 @@ func (b *Broker) listPolicies(operator bool) []object {
 	return list
 }
 
-func (b *Broker) describeQueue(name string) any {
+func (b *Broker) listQueues() []any {
+	const withStatistics = false
+
+	list := []any{}
+	for _, q := range b.sortedQueues() {
+		list = append(list, b.describeQueue(q.name, withStatistics))
+	}
+	return list
+}
+
+func (b *Broker) describeQueue(name string, withStatistics bool) any {
 	q := b.queues[name]
 	if q == nil {
 		return nil
@@ -84,6 +96,7 @@ func (b *Broker) describeQueue(name string) any {
 	if q.arguments == nil {
 		o["arguments"] = amqp.Table{}
 	}
+	q.describeMembers(o, withStatistics)
 	if !b.since(4, 0) {
 		return o
 	}

@@ -105,5 +105,8 @@ func (c *connection) countsOf(q *queue) queueCounts {
 	if node := c.cutOffNode(); node != nil {
 		return node.lastSeen[q.name]
 	}
+	if !q.hasLeader() {
+		return queueCounts{}
+	}
 	return queueCounts{ready: q.readyCount(), consumers: q.consumerCount()}
 }

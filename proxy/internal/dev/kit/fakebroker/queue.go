@@ -33,6 +33,10 @@ type queue struct {
 	used      time.Time // when the time until its expiry began
 	timer     *time.Timer
 	gone      bool
+
+	members        *Members // nil: a single one
+	awaitingLeader []func() // start the consumers that were asked for meanwhile
+	lost           []*lostConsumer
 }
 
 // acknowledged is a message of the last moments.
@@ -202,6 +206,10 @@ func (q *queue) singleActive() bool { return q.arguments["x-single-active-consum
 
 // nextConsumer is one of the highest priority that has room; nil is none.
 func (q *queue) nextConsumer() (best *consumer) {
+	if !q.hasLeader() || q.hasLostActiveConsumer() {
+		return nil
+	}
+
 	candidates := q.consumers
 	if q.singleActive() && len(candidates) > 1 {
 		candidates = candidates[:1]
@@ -219,9 +227,12 @@ func (q *queue) nextConsumer() (best *consumer) {
 // consumerCount is what a declaration reports. A quorum queue leaves out consumers that stand by.
 func (q *queue) consumerCount() int {
 	if q.kind == quorum && q.singleActive() {
+		if q.hasLostActiveConsumer() {
+			return 1
+		}
 		return min(1, len(q.consumers))
 	}
-	return len(q.consumers)
+	return len(q.consumers) + len(q.lost)
 }
 
 // leave removes a consumer. The caller settles the queue.

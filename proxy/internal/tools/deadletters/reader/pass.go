@@ -12,6 +12,7 @@ import (
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/rabbit/policy"
+	"rabbitonce/proxy/internal/rabbit/reach"
 )
 
 // InterruptGrace is how long publishes in flight may take after an interruption.
@@ -23,6 +24,11 @@ const returnGrace = 500 * time.Millisecond
 
 // HeldNotice explains Counts.OtherReader.
 const HeldNotice = "another reader holds dead letters of this queue, and they are left out: try again when it has ended"
+
+// DelayedNotice explains Counts.Delayed.
+const DelayedNotice = "the broker hides dead letters of this queue for a while after they were read, " +
+	"so this or the next command may miss some. Remove delayed-retry-type from the dead-letter queue's policy; " +
+	"with RABBITMQ_MANAGEMENT_URL, rabbitonce check names that policy"
 
 var (
 	// ErrInterrupted ends a pass whose context has ended.
@@ -80,6 +86,7 @@ type Counts struct {
 	Arrived     int  // skipped: dead-lettered during the pass
 	MovedToEnd  int  // still in the queue, but not in their old place
 	OtherReader bool // another client held dead letters, which the pass has not seen
+	Delayed     bool // the queue makes returned dead letters ready only after a delay
 }
 
 // Source is the dead-letter queue. Deliveries that are not acknowledged return to it after the pass.
@@ -105,14 +112,16 @@ func (p *Pass) Run(ctx context.Context, cfg *config.Config) error {
 	defer release()
 
 	client := Connect(cfg, p.Queue)
+	reach.AvoidCutOffHosts(ctx, client, "redrive", p.Queue.DeadLetterQueue)
+
 	source, ready, err := client.OpenSource(ctx, p.Queue.DeadLetterQueue)
 	if err != nil {
 		return explainMissing(err, p.Queue.DeadLetterQueue, ErrNoQueue)
 	}
 	p.Total = ready
 
+	version := broker.VersionNumber(broker.ServerVersion(source.Conn))
 	p.hasNoDeliveryLimit = sync.OnceValue(func() bool {
-		version := broker.VersionNumber(broker.ServerVersion(source.Conn))
 		return policy.DeadLetterReturnsUnlimited(ctx, cfg, &p.Queue, version)
 	})
 
@@ -133,6 +142,9 @@ func (p *Pass) Run(ctx context.Context, cfg *config.Config) error {
 		guard.afterFailure(ctx, source.Conn)
 	}
 	closeErr := source.Close(publishCtx, p.unacked)
+
+	foundNone := err == nil && p.LookedAt == 0 && !p.OtherReader
+	p.Delayed = source.Delayed() || foundNone && policy.HidesReadDeadLetters(ctx, cfg, &p.Queue, version)
 
 	switch {
 	case errors.Is(err, ErrInterrupted):
@@ -191,7 +203,7 @@ func WithGrace(ctx context.Context) (publishCtx context.Context, release func())
 // explainMissing gives the error for a missing queue another remedy, because the usual one is meant for a consumer.
 // It returns any other error, and nil, unchanged.
 func explainMissing(err error, queue string, remedy error) error {
-	if broker.HasCode(err, broker.NotFound) {
+	if broker.HasCode(err, broker.NotFound) && !broker.IsQueueDown(broker.Explain(err)) {
 		return fmt.Errorf("the queue %s does not exist: %w", queue, remedy)
 	}
 	return err

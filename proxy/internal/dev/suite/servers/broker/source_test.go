@@ -24,10 +24,7 @@ func TestStreamIsRefused(t *testing.T) {
 	d.Must(d.Client.DeclareQuorum(d.Queue, amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeStream}))
 	began := time.Now()
 	r := d.Start()
-	r.WaitStatus("refusing the stream", func(s fixture.Status) bool {
-		d.PublishMessages(fixture.Text("one", "body")) // a consumer of a stream begins at its end
-		return s.Queues[0].Consumer.Why == "stream"
-	})
+	r.WaitStatus("refusing the empty stream", func(s fixture.Status) bool { return s.Queues[0].Consumer.Why == "stream" })
 	r.WaitProblem("consumer", "stream", "quorum or classic")
 	for range 20 {
 		d.PublishMessages(fixture.Text("one", "body"))
