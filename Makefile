@@ -210,9 +210,10 @@ faults: ## check the guarantees under random faults (FAULTS_SECONDS=300, FAULTS_
 matrix: ## test every supported server version; needs root (MATRIX_ONLY="4.3 quorum")
 	@.ci/matrix
 
-cluster: $(GOTESTSUM) ## test on a cluster of three RabbitMQ nodes (TEST=regexp)
-	@.ci/install rabbitmq redis compiler
-	@$(SERVER_TEST) -race -tags cluster $(CHOSEN) $(SUITE)/servers/cluster
+cluster: ## test on three nodes of the newest RabbitMQ, and print the waits; needs root (TEST=regexp)
+	@.ci/install redis compiler
+	@.ci/servers sid
+	$(ON_NEWEST_BROKER) go test -race -count=1 -timeout 90m -tags cluster -v $(CHOSEN) $(SUITE)/servers/cluster
 
 kube: ## build Kubernetes and test on it; needs root (TEST=regexp)
 	@.ci/install

@@ -226,8 +226,15 @@ func (b *Broker) Ctl(ctx context.Context, args ...string) (string, error) {
 }
 
 // CtlScript is a shell script that acts as rabbitmqctl for this node, so that documented commands run unchanged.
-func (b *Broker) CtlScript() string {
-	path, args := b.programs.command(b.programs.ctl) // b.env names the node
+func (b *Broker) CtlScript() string { return b.script(b.programs.ctl) }
+
+// QueuesScript is like CtlScript, for rabbitmq-queues.
+func (b *Broker) QueuesScript() string {
+	return b.script(filepath.Join(filepath.Dir(b.programs.ctl), "rabbitmq-queues"))
+}
+
+func (b *Broker) script(program string) string {
+	path, args := b.programs.command(program) // b.env names the node
 	var words strings.Builder
 	for _, word := range slices.Concat([]string{"exec", "env", "-i", "-C", b.dir}, b.env, []string{path}, args) {
 		words.WriteString("'" + word + "' ")
