@@ -50,7 +50,8 @@ type Broker struct {
 
 	config  func() (config.BrokerConfig, error) // called for each dial: credentials may have been rotated
 	version string                              // of this program, for the broker's connection list
-	connect config.Dialer                       // nil: TCP
+	origin  origin
+	connect config.Dialer // nil: TCP
 	hosts   hostOrder
 	demoted *demotion.List // shared by the process
 	window  prefetchWindow
@@ -72,6 +73,7 @@ func New(cfg *config.Config) *Broker {
 		Grants:   func() Grants { return NeededGrants(cfg) },
 		config:   cfg.ReloadBroker,
 		version:  cfg.Version,
+		origin:   originOf(cfg),
 		connect:  cfg.BrokerDialer(),
 		demoted:  cfg.DemotedHosts(),
 		callLock: make(wait.Semaphore, 1),

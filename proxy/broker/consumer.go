@@ -95,7 +95,7 @@ func startConsumer(
 		queue:     queue,
 		window:    window,
 		tagPrefix: handle.tagPrefix,
-		tag:       handle.tagPrefix,
+		tag:       handle.tagPrefix + handle.conn.tagSuffix,
 		cancelled: ch.NotifyCancel(make(chan string, 1)),
 	}
 
@@ -111,7 +111,7 @@ func startConsumer(
 func (c *Consumer) Subscribe() (err error) {
 	c.subscriptions++
 	if c.subscriptions > 1 { // a quorum queue treats a reused tag as the same consumer
-		c.tag = fmt.Sprintf("%s-%d", c.tagPrefix, c.subscriptions)
+		c.tag = fmt.Sprintf("%s%s-%d", c.tagPrefix, c.pooled.tagSuffix, c.subscriptions)
 	}
 
 	c.prefetch = c.window.prefetch()

@@ -169,7 +169,7 @@ func (b *Broker) logIn(
 	}
 
 	transport = wrapForPurpose(transport, purpose, pooled)
-	conn, err := openConnection(transport, endpoint.Vhost, login, "rabbitonce "+string(purpose), b.version)
+	conn, err := openConnection(transport, endpoint.Vhost, login, b.origin.connectionName(purpose), b.version)
 	if err != nil {
 		if secured != nil && secured.Alert() != nil {
 			err = secured.Alert() // the library may report only that the connection is closed

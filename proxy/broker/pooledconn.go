@@ -24,7 +24,8 @@ type pooledConn struct {
 	afterBreak  bool              // a queue has broken an earlier connection of the same poolSlot
 	closeNotice func() *AMQPError // waits until the connection has ended; returns nil after Disconnect
 	consumers   wire.Consumers
-	queues      int // how many have been added; guarded by the lock of the poolSlot
+	tagSuffix   string // of all its consumer tags
+	queues      int    // how many have been added; guarded by the lock of the poolSlot
 
 	// mustStay is set once a delivery has arrived that may not return again. The pool never closes such a connection.
 	mustStay atomic.Bool
@@ -38,7 +39,7 @@ type connHandle struct {
 
 // dialPooled opens a connection that has no queues yet.
 func (b *Broker) dialPooled(ctx context.Context, purpose Purpose) (*pooledConn, error) {
-	pooled := &pooledConn{}
+	pooled := &pooledConn{tagSuffix: b.origin.tagSuffix()}
 	conn, err := b.dial(ctx, purpose, &pooled.consumers)
 	if err != nil {
 		return nil, b.Advise(err)

@@ -214,6 +214,7 @@ func (b *Broker) pacedBy(backlog *wire.Backlog) *Broker {
 	return &Broker{
 		config:  b.config,
 		version: b.version,
+		origin:  b.origin,
 		connect: connect,
 		demoted: b.demoted,
 	}

@@ -66,6 +66,8 @@ type Config struct {
 
 	Version  string   // of the program, for the broker's connection list and build_info
 	Hostname string   // of the machine or container; "" if unknown
+	Replica  string   // the ID of the running process; "" in a command
+	EnvFile  string   // the absolute path of --env-file, for the commands in remedies; "" without one
 	Warnings []string // probable mistakes, logged at start
 	Notes    []string // remarks that need no action, logged at start
 

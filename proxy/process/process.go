@@ -55,6 +55,10 @@ type Process struct {
 
 // New builds a Process. It does not connect to anything.
 func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
+	holder := cfg.Holder()
+	cfg = new(*cfg) // the caller may build another process of the same settings
+	cfg.Replica = holder.String()
+
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	metrics := pipeline.NewMetrics(registry, cfg.Version)
@@ -72,7 +76,7 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 		Warnings: warnings,
 		Registry: registry,
 		Store:    store,
-		Holder:   cfg.Holder(),
+		Holder:   holder,
 		started:  time.Now(),
 		cleaning: cleaning,
 	}
