@@ -64,10 +64,21 @@ func (c *Client) probeHealthPath(ctx context.Context) error {
 		if err := c.checkPlainHTTP(ctx); err != nil {
 			return err
 		}
-		return fmt.Errorf("get %s: status 400, %w. %s", address, statusErr, HostHint)
+		statusErr = fmt.Errorf("%w. %s", statusErr, HostHint)
 	}
-	return fmt.Errorf("get %s: status %d, %w", address, response.StatusCode, statusErr)
+	return fmt.Errorf("get %s: %w", address, healthStatusError{status: response.StatusCode, wanted: statusErr})
 }
+
+// healthStatusError is an answer of the health path that does not mean that the service is up.
+type healthStatusError struct {
+	status int
+	wanted error
+}
+
+func (e healthStatusError) Error() string { return fmt.Sprintf("status %d, %v", e.status, e.wanted) }
+
+// HealthStatus returns the status of the answer.
+func (e healthStatusError) HealthStatus() int { return e.status }
 
 // MissingPath is a path that no service has.
 const MissingPath = "/rabbitonce-no-such-path"

@@ -78,7 +78,7 @@ func Run(ctx context.Context, environ []string, version string, options Options)
 	checks = append(checks, func() []finding { return checkProcess(ctx, process, cfg) })
 	checks = append(checks, func() []finding { return checkConsumers(ctx, process, cfg) })
 
-	findings := inParallel(checks)
+	findings := dropRepeats(inParallel(checks))
 	report := newReport(findings)
 	switch {
 	case len(problems) > 0:

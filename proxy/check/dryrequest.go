@@ -171,7 +171,7 @@ func judgeDryRequest(subject findingSubject, target string, result forward.Resul
 		remedy := dryRemedy(target, result, "wait until the service is ready"+orRemap)
 		return subject.warn(summary+": a message would be retried later", remedy)
 	case forward.Fail:
-		remedy := dryRemedy(target, result, "check the path of FORWARD_URL and the credentials"+orRemap)
+		remedy := dryRemedy(target, result, "check the path of FORWARD_URL and the credentials in FORWARD_HEADERS"+orRemap)
 		return subject.fail(summary+": a message would be retried, and dead-lettered after RETRY_MAX_ATTEMPTS", remedy)
 	case forward.Reject:
 		remedy := dryRemedy(target, result, "send a body that the service accepts"+orRemap)

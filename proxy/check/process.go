@@ -2,9 +2,11 @@ package check
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"rabbitonce/proxy/admin"
@@ -24,6 +26,9 @@ func checkProcess(ctx context.Context, process adminclient.Process, cfg *config.
 
 	for _, queue := range cfg.QueueNames {
 		state, err := fetchQueueState(ctx, process, queue)
+		if errors.Is(err, syscall.ECONNREFUSED) {
+			return append(findings, findingSubject("process").info("not running yet, or on another host or ADMIN_ADDR"))
+		}
 		if err != nil {
 			return append(findings, findingSubject("process").info("not checked: %v", err))
 		}
@@ -51,7 +56,9 @@ func judgeQueueState(queue string, state admin.FailuresAnswer) (findings []findi
 	}
 	for _, notice := range notices {
 		if needsAttention(notice) {
-			findings = append(findings, subject.warn(describeNotice(notice), notice.RemedyFor(queue)))
+			warning := subject.warn(describeNotice(notice), notice.RemedyFor(queue))
+			warning.headline = notice.What
+			findings = append(findings, warning)
 		} else {
 			findings = append(findings, subject.info("%s. %s", describeNotice(notice), notice.RemedyFor(queue)))
 		}

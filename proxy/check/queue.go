@@ -87,16 +87,19 @@ func (c *queueCheck) checkSource() []finding {
 		summary.Message += ", " + declaration.String()
 		details = c.checkSettings(subject, declaration)
 	}
-	return slices.Concat([]finding{summary}, details, adviseOtherConsumers(subject, consumers))
+	return slices.Concat([]finding{summary}, details, adviseOtherConsumers(subject, name, consumers))
 }
 
 // adviseOtherConsumers explains, if a queue has consumers, how a message has changed when it returns to the queue. The
 // finding is not a warning, because AMQP does not show whether those consumers are only replicas of this program.
-func adviseOtherConsumers(subject findingSubject, consumers int) []finding {
+func adviseOtherConsumers(subject findingSubject, queue string, consumers int) []finding {
 	if consumers == 0 {
 		return nil
 	}
-	return []finding{subject.info("%s", policy.ChangesOnReturn)}
+
+	advice := subject.info("%s", policy.ChangesOnReturn)
+	advice.ifOthersOn = queue
+	return []finding{advice}
 }
 
 // explainUnreadArguments says why the source queue's arguments could not be read. If the configure permission is

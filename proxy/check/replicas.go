@@ -67,7 +67,11 @@ func judgeReplicas(report *replicas.Report) (findings []finding) {
 	case hasOthers: // expected before the first start, beside the consumer that is to be replaced
 		findings = append(findings, subject.info("%s", replicas.OthersText(*report.OtherConsumers)))
 	case running > 0:
-		findings = append(findings, subject.ok("%d registered in this store", running))
+		registered := subject.ok("%d registered in this store", running)
+		if report.OtherConsumers != nil {
+			registered.onlyReplicasOn = report.Queue
+		}
+		findings = append(findings, registered)
 	}
 	return findings
 }

@@ -71,6 +71,11 @@ type finding struct {
 	Remedy  string `json:"remedy,omitempty"`
 
 	refusedUser string // the broker user that lacks a permission, if that is the finding
+
+	// For dropRepeats:
+	headline       string // Message without the error that it quotes
+	ifOthersOn     string // the finding matters only if this queue has consumers other than the replicas
+	onlyReplicasOn string // the finding shows that this queue has no such consumers
 }
 
 // noRemedy is the remedy of a finding whose message says all that is known.

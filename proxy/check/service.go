@@ -59,7 +59,7 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 // checkReady checks that the service is up and, if lookups are configured, answers 404 for an unknown ID.
 func checkReady(ctx context.Context, subject findingSubject, client *forward.Client, cfg *forward.Config) finding {
 	if err := client.Probe(ctx); err != nil {
-		return subject.fail(err.Error(), unreadyRemedy(cfg))
+		return subject.fail(err.Error(), unreadyRemedy(err))
 	}
 
 	if err := client.ProbeLookup(ctx, pipeline.UnknownID()); err != nil {
@@ -111,16 +111,6 @@ func checkRoute(
 		findings = append(findings, catchAllWarning(subject, falseSuccess))
 	}
 	return append(findings, judgeOutageProbe(subject, probe, result)...), nil
-}
-
-// unreadyRemedy returns the advice for a service that fails its readiness probe.
-func unreadyRemedy(cfg *forward.Config) string {
-	remedy := "start the service, or correct FORWARD_URL and FORWARD_HEALTH_PATH"
-	if len(cfg.HealthStatus) > 0 {
-		remedy += ". If the status is another 2xx, look for a login or maintenance page, " +
-			"or correct FORWARD_HEALTH_STATUS"
-	}
-	return remedy
 }
 
 // isWrongPort reports whether a probe's error shows that the port expects TLS or does not speak HTTP.

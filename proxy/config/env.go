@@ -92,6 +92,16 @@ func (e *environment) appliesTo(queues []string, setting string) bool {
 	return e.isSet(setting)
 }
 
+// hasInvalid reports whether any variable of a setting could not be decoded, such as that of one queue.
+func (e *environment) hasInvalid(setting string) bool {
+	for variable := range e.invalid {
+		if strings.HasSuffix(variable, setting) {
+			return true
+		}
+	}
+	return false
+}
+
 // problem records a mistake in the named variable, which prevents the start. A mistake in an OpenTelemetry variable is
 // only a warning, because the whole pod often shares those variables.
 func (e *environment) problem(name, format string, args ...any) {

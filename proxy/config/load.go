@@ -194,7 +194,8 @@ func (c *Config) checkShutdownGrace(env *environment) {
 	}
 
 	setByOperator := env.isSet("SHUTDOWN_GRACE") || env.appliesTo(c.QueueNames, "FORWARD_TIMEOUT")
-	if setByOperator && c.ShutdownGrace < longestTimeout {
+	isInvalid := env.hasInvalid("SHUTDOWN_GRACE") || env.hasInvalid("FORWARD_TIMEOUT") // its default is not what was meant
+	if setByOperator && !isInvalid && c.ShutdownGrace < longestTimeout {
 		c.warnf("SHUTDOWN_GRACE=%v is shorter than FORWARD_TIMEOUT=%v: "+
 			"a slow POST can be cut off at shutdown, which leaves its outcome unknown: "+
 			"set SHUTDOWN_GRACE=%v, or a shorter FORWARD_TIMEOUT",

@@ -160,7 +160,8 @@ func TestPropertiesChangeOnlyAsTheManualSays(t *testing.T) {
 			for _, name := range restored {
 				must.Equal(t, name+" at the service", posts[0].Header.Get("RabbitMQ-"+name), posts[1].Header.Get("RabbitMQ-"+name))
 			}
-			must.Contain(t, r.RunCommand(d.Settings(), "check", "--timeout", "1m").Out, "consumers other than rabbitonce")
+			asAnotherTeam := d.Settings(fixture.Env{"DEDUP_PREFIX": "other"}) // for which the replica is another consumer
+			must.Contain(t, r.RunCommand(asAnotherTeam, "check", "--timeout", "1m").Out, "consumers other than rabbitonce")
 		})
 	}
 }

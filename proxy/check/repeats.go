@@ -1,0 +1,26 @@
+package check
+
+import (
+	"slices"
+	"strings"
+)
+
+// dropRepeats removes what the result of another check has said already, or has shown not to apply.
+func dropRepeats(findings []finding) []finding {
+	var kept []finding
+	for _, f := range findings {
+		rulesOutOthers := func(other finding) bool { return other.onlyReplicasOn == f.ifOthersOn }
+		if f.ifOthersOn != "" && slices.ContainsFunc(findings, rulesOutOthers) {
+			continue
+		}
+
+		isQuoted := func(earlier finding) bool {
+			return earlier.Level == levelFail && strings.Contains(f.Message, earlier.Message)
+		}
+		if f.headline != "" && slices.ContainsFunc(kept, isQuoted) {
+			f.Message = f.headline
+		}
+		kept = append(kept, f)
+	}
+	return kept
+}
