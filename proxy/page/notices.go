@@ -17,7 +17,7 @@ func (v *view) noticeSection(notice noticeGroup) g.Node {
 			v.queueNames(notice.queues),
 			g.If(!notice.Since.IsZero(), g.Text(" · for "+v.since(notice.Since))),
 		),
-		remedySteps(notice),
+		remedySteps(notice, v.process.EnvFile),
 		labelledParagraph("Meanwhile", notice.Meanwhile),
 		g.Map(notice.errors, errorQuote),
 	)

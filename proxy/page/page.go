@@ -11,6 +11,7 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/status"
 )
 
@@ -169,6 +170,11 @@ func (v *view) footer() g.Node {
 
 	return h.Footer(
 		h.P(description),
+		g.If(len(v.queues) > 0, h.P(
+			g.Text("For dead letters and waiting retries, run "),
+			commandCode(remedy.WithEnvFile("rabbitonce console", v.process.EnvFile)),
+			g.Text(". It prints a link to 127.0.0.1:8088."),
+		)),
 		h.P(
 			h.A(h.Href(""), g.Text("Reload")),
 			separator,

@@ -15,13 +15,21 @@ import (
 
 // queueDetails shows one queue: a summary line that expands to its counters and settings.
 func (v *view) queueDetails(q queueView) g.Node {
+	const maxFiguresBesideName = 4
+
+	figures := queueFigures(q)
+	class := "now"
+	if len(figures) > maxFiguresBesideName {
+		class += " below"
+	}
+
 	summary := h.Summary(
 		icon(q.severity),
 		h.Span(h.Class("who"),
 			h.Span(h.Class("name"), g.Text(q.Name)),
 			h.Span(h.Class("state"), g.Text(q.summary)),
 		),
-		h.Span(h.Class("now"), queueFigures(q)),
+		h.Span(h.Class(class), figures),
 	)
 
 	return h.Details(h.ID(fmt.Sprintf("q%d", q.index)), h.Class("queue "+q.severity.String()),
@@ -47,7 +55,7 @@ func queueFigures(q queueView) g.Group {
 
 	figures = append(figures, figure(format.Number(q.Waiting), "waiting here"))
 	if q.Depth != nil { // the length of the queue is known
-		figures = append(figures, figure(format.Number(*q.Depth), "in RabbitMQ"))
+		figures = append(figures, figure(format.Number(*q.Depth), "in the queue"))
 	}
 	if q.InWaitQueues > 0 {
 		figures = append(figures, figure(format.Number(q.InWaitQueues), "in wait queues"))

@@ -49,8 +49,8 @@ func TestPageOfFiftyQueuesIsSmall(t *testing.T) {
 
 func TestPageShowsDepthOnlyWhenKnown(t *testing.T) {
 	q := allWell()
-	must.Omit(t, htmlOf(t, viewOf(q)), "in RabbitMQ")
-	for depth, want := range map[int]string{0: "<b>0</b> in RabbitMQ", 12005: "<b>12,005</b> in RabbitMQ"} {
+	must.Omit(t, htmlOf(t, viewOf(q)), "</b> in the queue")
+	for depth, want := range map[int]string{0: "<b>0</b> in the queue", 12005: "<b>12,005</b> in the queue"} {
 		q.Depth = &depth
 		must.Contain(t, htmlOf(t, viewOf(q)), want)
 	}

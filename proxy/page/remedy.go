@@ -8,7 +8,7 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"rabbitonce/proxy/answer"
-	"rabbitonce/proxy/status"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 var (
@@ -25,11 +25,11 @@ var (
 )
 
 // remedySteps says what to do about a notice, one sentence a line. Its commands name the first affected queue.
-func remedySteps(notice noticeGroup) g.Node {
+func remedySteps(notice noticeGroup, envFile string) g.Node {
 	var steps g.Group
 	lines := sentenceBreak.ReplaceAllString(notice.Remedy, ".\n$1")
 	for sentence := range strings.SplitSeq(lines, "\n") {
-		steps = append(steps, h.Li(remedySentence(sentence, notice.queues[0])))
+		steps = append(steps, h.Li(remedySentence(sentence, notice.queues[0], envFile)))
 	}
 
 	if notice.Command != "" {
@@ -45,9 +45,9 @@ func remedySteps(notice noticeGroup) g.Node {
 }
 
 // remedySentence shows a sentence with its commands as code, and with queue in place of QUEUE.
-func remedySentence(sentence, queue string) g.Node {
+func remedySentence(sentence, queue, envFile string) g.Node {
 	showCommand := func(command string) g.Node {
-		return commandCode(status.Notice{Remedy: command}.RemedyFor(queue))
+		return commandCode(remedy.WithEnvFile(remedy.ForQueue(command, queue), envFile))
 	}
 	showProse := func(prose string) g.Node {
 		return g.Text(queuePattern.ReplaceAllLiteralString(prose, answer.ShellQuote(queue)))

@@ -16,6 +16,7 @@ func (p *Process) Status() status.Status {
 	s := status.Status{
 		Warnings: p.Warnings.List(),
 		Version:  p.Cfg.Version,
+		EnvFile:  p.Cfg.EnvFile,
 		Replica:  p.Holder.String(),
 		Started:  p.started.UTC(),
 		Queues:   []status.Queue{}, // not nil, which would be null in JSON

@@ -103,6 +103,7 @@ func downBehindProxy(s Snapshot) Notice {
 }
 
 const unreachableRemedy = "Check the service and its log, then FORWARD_URL and FORWARD_HEALTH_PATH. " +
+	"After a status 401 or 403, check the token in FORWARD_HEADERS. " +
 	"The queue resumes within about 2 seconds after the service is back."
 
 // serviceDown returns a notice if the service is down. The text depends on how the outage was detected.

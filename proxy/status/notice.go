@@ -2,11 +2,10 @@ package status
 
 import (
 	"cmp"
-	"regexp"
 	"strings"
 	"time"
 
-	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // Severity is how much a condition affects a queue. Higher is worse.
@@ -57,24 +56,7 @@ type Notice struct {
 
 // RemedyFor returns the remedy with the queue's name, quoted for a shell, in its commands.
 func (n Notice) RemedyFor(queue string) string {
-	return strings.TrimSpace(withQueueName(n.Remedy, queue) + " " + n.Command)
-}
-
-// queuePlaceholder matches a command for QUEUE with its options, or QUEUE alone.
-var queuePlaceholder = regexp.MustCompile(`rabbitonce [a-z-]+ QUEUE\b(?: --reason [a-z-]+| --[a-z-]+(?: [A-Z]+\b)?)*|\bQUEUE\b`)
-
-// withQueueName replaces the placeholder QUEUE in text with the queue's name, quoted for a shell.
-func withQueueName(text, queue string) string {
-	return queuePlaceholder.ReplaceAllStringFunc(text, func(match string) string {
-		if match == "QUEUE" {
-			return answer.ShellQuote(queue)
-		}
-
-		words := strings.Fields(match) // rabbitonce COMMAND QUEUE OPTIONS...
-		command := words[1]
-		options := words[3:]
-		return answer.Command(command, []string{queue}, options...)
-	})
+	return strings.TrimSpace(remedy.ForQueue(n.Remedy, queue) + " " + n.Command)
 }
 
 // Condition is one way in which a queue does not work normally.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // Pause is a requested pause of a queue.
@@ -59,8 +61,8 @@ func (r PauseReason) String() string { return pauseTexts[r].name }
 func PausedText(queue string, reasons []PauseReason) string {
 	var parts []string
 	for _, reason := range reasons {
-		remedy := withQueueName(pauseTexts[reason].remedy, queue)
-		parts = append(parts, fmt.Sprintf("paused (%s): %s", reason, remedy))
+		advice := remedy.ForQueue(pauseTexts[reason].remedy, queue)
+		parts = append(parts, fmt.Sprintf("paused (%s): %s", reason, advice))
 	}
 	return strings.Join(parts, "; ")
 }

@@ -23,6 +23,7 @@ type Status struct {
 
 	Publishing *Publishing `json:"publishing,omitempty"` // nil without PUBLISH_TO
 	StoreKind  string      `json:"-"`                    // DEDUP_STORE
+	EnvFile    string      `json:"-"`                    // the path of --env-file, or ""
 	Outbox     *Outbox     `json:"outbox,omitempty"`     // nil without PUBLISH_TABLE_URL
 	StoreLoss  *StoreLoss  `json:"store_loss,omitempty"` // nil unless the store lost records within DEDUP_RETENTION
 }

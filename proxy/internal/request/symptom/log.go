@@ -1,6 +1,10 @@
 package symptom
 
-import "time"
+import (
+	"time"
+
+	"rabbitonce/proxy/internal/base/remedy"
+)
 
 // The remedies, for the log and for the notices. QUEUE stands for the queue's name.
 const (
@@ -48,7 +52,8 @@ func (q *Queue) logSymptoms() {
 
 	warn, ended := q.lateWarning.update(report.IsLate())
 	if warn {
-		log.Warn("work is late", "oldest", report.Lateness().String(), "at_least", report.LateMessages, "hint", LateRemedy)
+		log.Warn("work is late", "oldest", report.Lateness().String(), "at_least", report.LateMessages,
+			"hint", remedy.ForQueue(LateRemedy, q.opts.Name))
 	}
 	if ended {
 		log.Info("work is no longer late")
@@ -57,7 +62,8 @@ func (q *Queue) logSymptoms() {
 	warn, ended = q.failureWarning.update(report.MostRequestsFail)
 	if warn {
 		log.Warn("most requests fail",
-			"failed", report.Failed, "succeeded", report.Succeeded, "in", report.Period().String(), "hint", FailureRemedy)
+			"failed", report.Failed, "succeeded", report.Succeeded, "in", report.Period().String(),
+			"hint", remedy.ForQueue(FailureRemedy, q.opts.Name))
 	}
 	if ended {
 		log.Info("requests no longer mostly fail")

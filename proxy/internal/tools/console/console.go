@@ -14,6 +14,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/tools/adminclient"
 	"rabbitonce/proxy/internal/tools/deadletters"
 )
 
@@ -31,6 +32,8 @@ type Options struct {
 	Log    *slog.Logger // gets a line for each dead letter that is changed
 	Store  *dedup.Store // if nil, records cannot be looked up
 
+	Process *adminclient.Process // if nil, retries are counted but not listed
+
 	SaveOriginals bool // before an edit, try to export the dead letter to the current folder
 }
 
@@ -43,6 +46,8 @@ type Console struct {
 	tasks  taskRunner
 	plans  planStore
 
+	process *adminclient.Process
+
 	saveOriginals bool
 
 	container *container   // nil without a memory limit
@@ -54,6 +59,7 @@ type queue struct {
 	config.Queue
 	deadLetters *deadletters.Queue // nil if openErr is set
 	openErr     error              // why the dead letters cannot be located
+	envFile     string             // for the commands that pages show
 }
 
 // New returns a console that has not connected to anything.
@@ -62,6 +68,7 @@ func New(cfg *config.Config, options Options) *Console {
 		cfg:           cfg,
 		access:        newAccess(),
 		store:         options.Store,
+		process:       options.Process,
 		saveOriginals: options.SaveOriginals,
 		container:     findContainer(os.DirFS(cgroupRoot)),
 	}
@@ -72,7 +79,7 @@ func New(cfg *config.Config, options Options) *Console {
 			Log:   options.Log,
 			Store: options.Store,
 		})
-		c.queues = append(c.queues, &queue{Queue: settings, deadLetters: deadLetters, openErr: err})
+		c.queues = append(c.queues, &queue{Queue: settings, deadLetters: deadLetters, openErr: err, envFile: cfg.EnvFile})
 	}
 
 	return c

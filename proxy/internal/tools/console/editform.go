@@ -127,6 +127,9 @@ func (q *queue) editCommand(name deadletters.Name) string {
 	if from != q.DeadLetterQueue { // the console does not read the configured queue
 		options = append(options, "--from", from)
 	}
+	if q.envFile != "" {
+		options = append(options, "--env-file", q.envFile)
+	}
 
 	return answer.Command("dead-letters edit", []string{q.Name, name.String()}, options...)
 }

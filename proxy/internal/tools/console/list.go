@@ -33,7 +33,8 @@ type listPage struct {
 	number     int // of the table's page, from 1
 	showGroups bool
 
-	records  recordSearch // if the search text is a message ID
+	records  recordSearch  // if the search text is a message ID
+	retries  recentRetries // whose ID contains the search text
 	overview deadletters.Overview
 	rows     []deadletters.Summary
 	allRows  int // of all pages
@@ -61,6 +62,7 @@ func (c *Console) showList(w http.ResponseWriter, r *http.Request) error {
 	read := func(ctx context.Context, onProgress deadletters.ProgressFunc) (view, error) {
 		if text := selected.selector.Text; text != "" { // the search text may be a message ID
 			page.records = c.searchRecords(ctx, selected.queue, text)
+			page.retries = c.readRecentRetries(ctx, []*queue{selected.queue}, text)[selected.queue]
 		}
 
 		err := page.read(ctx, onProgress)
@@ -109,6 +111,7 @@ func (p *listPage) screen(*actionResult) screen {
 		),
 		scanNotes(p.scan),
 		p.records.cards(),
+		p.retries.searchSection(),
 	}
 
 	if len(p.overview.Groups) > 0 {
@@ -163,7 +166,7 @@ func (p *listPage) emptyHeadline(location g.Node) (icon mark, title string, subt
 	case p.scan.Held:
 		return markWarning, "Another reader holds dead letters", location
 	case selector.Text != "":
-		noRecord := len(p.records.found) == 0 && p.records.problem == ""
+		noRecord := len(p.records.found) == 0 && p.records.problem == "" && len(p.retries.messages) == 0
 		subtitle = g.If(noRecord, g.Text("No record has this ID either. "+nothingFoundHint))
 		return markQuestion, "No dead letter contains “" + selector.Text + "”", subtitle
 	case !selector.IsZero(): // a group, an event or names were selected

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net"
 	"net/http"
 	"slices"
 
@@ -23,6 +24,7 @@ type queuesPage struct {
 	incomplete        bool           // some dead letters could not be counted
 	sourceQueueCounts map[string]int // for each dead-letter queue, how many source queues use it
 	retries           retriesSection
+	statusPage        string // the URL, or "" if it is unknown
 }
 
 // queueDepth is the length of one queue's dead-letter queue.
@@ -40,7 +42,7 @@ func (c *Console) showQueues(w http.ResponseWriter, r *http.Request) error {
 
 // countDeadLetters asks the broker for the length of each dead-letter queue and wait queue, without reading any message.
 func (c *Console) countDeadLetters(ctx context.Context, onProgress deadletters.ProgressFunc) (view, error) {
-	page := &queuesPage{sourceQueueCounts: map[string]int{}}
+	page := &queuesPage{sourceQueueCounts: map[string]int{}, statusPage: statusPageURL(c.cfg.HealthAddr)}
 
 	for i, q := range c.queues {
 		depth := queueDepth{queue: q, err: q.openErr}
@@ -104,6 +106,7 @@ func (p *queuesPage) screen(*actionResult) screen {
 			heading(icon, title, g.Text(subtitle)),
 			h.Ul(h.Class("rows"), g.Map(p.depths, p.row)),
 			p.retries.node(),
+			g.If(p.statusPage != "", statusPageNote(p.statusPage)),
 		},
 	}
 }
@@ -165,5 +168,25 @@ func failedQueueRow(name string, err error) g.Node {
 			h.Span(h.Class("name"), g.Text(name)),
 			h.Small(g.Text(answer.Sentence(err.Error()))),
 		),
+	)
+}
+
+// statusPageURL returns where a process on this host serves its status page, or "" if the system chooses its port.
+func statusPageURL(healthAddr string) string {
+	host, port, err := net.SplitHostPort(healthAddr)
+	if err != nil || port == "0" {
+		return ""
+	}
+
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host = "127.0.0.1"
+	}
+	return "http://" + net.JoinHostPort(host, port) + "/"
+}
+
+func statusPageNote(url string) g.Node {
+	return h.P(h.Class("aside"),
+		g.Text("A running replica shows what it is doing on its status page: "),
+		h.A(h.Href(url), h.Rel("noreferrer"), g.Text(url)),
 	)
 }

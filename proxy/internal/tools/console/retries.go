@@ -12,6 +12,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/base/format"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/internal/tools/deadletters"
 	"rabbitonce/proxy/internal/tools/retrynow"
@@ -24,8 +25,9 @@ type retriesSection struct {
 }
 
 type queueRetries struct {
-	*config.Queue
+	*queue
 	retrynow.Waiting
+	recent recentRetries
 }
 
 // countRetries asks the broker for the lengths of the wait queues, without reading any message.
@@ -40,10 +42,13 @@ func (c *Console) countRetries(ctx context.Context) (retriesSection, error) {
 		return retriesSection{}, err
 	}
 
+	const anyID = ""
+	recent := c.readRecentRetries(ctx, c.queues, anyID)
+
 	section := retriesSection{canRetry: c.store != nil}
 	for i, waiting := range counts {
 		if waiting.Count > 0 || waiting.Err != nil || queues[i].Ordering.Enabled() {
-			section.queues = append(section.queues, queueRetries{Queue: queues[i], Waiting: waiting})
+			section.queues = append(section.queues, queueRetries{queue: c.queues[i], Waiting: waiting, recent: recent[c.queues[i]]})
 		}
 	}
 	return section, nil
@@ -55,9 +60,18 @@ func (s retriesSection) node() g.Node {
 		return nil
 	}
 
+	var rows g.Group
+	listsSome := false
+	for _, q := range s.queues {
+		rows = append(rows, s.row(q), q.recent.rows())
+		listsSome = listsSome || len(q.recent.messages) > 0
+	}
+
 	return h.Section(
-		h.H2(g.Text("Waiting retries")),
-		h.Ul(h.Class("rows"), g.Map(s.queues, s.row)),
+		h.H2(h.Class("list"), g.Text("Waiting retries")),
+		h.Ul(h.Class("rows"), rows),
+		g.If(listsSome, sideNote(recentRetriesNote)),
+		g.If(!listsSome, sideNote("To see their IDs, run the console beside a replica that has tried them.")),
 		sideNote("After a repair, “Retry now” ends these waits and the brake's pause, on all replicas. "+
 			"Each retry uses an attempt. The wait after a Retry-After or an unknown outcome stays."),
 	)
@@ -74,7 +88,7 @@ func (s retriesSection) row(q queueRetries) g.Node {
 		caption = "not counted: with ORDERING, retries wait inside the replica"
 	}
 
-	offer := h.Code(g.Text(replicas.RetryNowCommand(q.Name)))
+	offer := h.Code(g.Text(remedy.WithEnvFile(replicas.RetryNowCommand(q.Name), q.envFile)))
 	if s.canRetry {
 		offer = h.Form(h.Method("post"), h.Action("/retry-now"),
 			hiddenFields("queue", q.Name),

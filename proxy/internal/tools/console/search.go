@@ -18,8 +18,8 @@ import (
 // hitsPerQueue is how many dead letters of each queue a search of all queues shows.
 const hitsPerQueue = 5
 
-const nothingFoundHint = "A record is found only by the whole ID, so the message may have succeeded under a longer one. " +
-	"It may also be still queued, or discarded."
+const nothingFoundHint = "A record is found only by the whole ID. Under a longer one, the message may have succeeded, " +
+	"or may be waiting for a retry: the first page shows those. It may also be still queued, or discarded."
 
 // searchPage shows the records and dead letters that a search has found in all queues.
 type searchPage struct {
@@ -32,6 +32,7 @@ type searchPage struct {
 type searchResult struct {
 	queue   *queue
 	records []inspect.RecordInfo
+	retries recentRetries
 	listing deadletters.Listing
 	err     error
 }
@@ -39,7 +40,7 @@ type searchResult struct {
 // isEmpty reports whether the queue was searched completely and nothing was found.
 func (r searchResult) isEmpty() bool {
 	complete := r.err == nil && !r.listing.Held
-	return complete && r.listing.Total == 0 && len(r.records) == 0
+	return complete && r.listing.Total == 0 && len(r.records) == 0 && len(r.retries.messages) == 0
 }
 
 // showSearch searches all queues for the parameter "text".
@@ -60,8 +61,10 @@ func (c *Console) searchQueues(ctx context.Context, text string, onProgress dead
 	page := &searchPage{text: text}
 	selector := deadletters.Selector{Text: text}
 
+	retries := c.readRecentRetries(ctx, c.queues, text)
+
 	for _, q := range c.queues {
-		result := searchResult{queue: q, err: q.openErr}
+		result := searchResult{queue: q, retries: retries[q], err: q.openErr}
 
 		// Do not ask a failed store again: each further try would wait for its timeout.
 		if page.storeProblem == "" {
@@ -117,6 +120,7 @@ func (p *searchPage) section(result searchResult) g.Node {
 		warningBox(answer.ErrText(result.err)),
 		scanNotes(result.listing.Scan),
 		g.Map(result.records, recordCard),
+		result.retries.searchSection(),
 		table.render(result.listing.DeadLetters),
 		g.If(total > hitsPerQueue, buttonRow(showAll)),
 	)

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/tools/deadletters/cause"
 	"rabbitonce/proxy/republish"
 )
@@ -44,7 +45,7 @@ func KindOf(dead republish.DeadLetter) Kind {
 	return Kind{
 		Reason:    republish.Shorten(dead.Reason),
 		Status:    Status(dead),
-		Cause:     shortenCause(masked),
+		Cause:     shortenCause(withoutAdvice(masked)),
 		fullCause: masked,
 	}
 }
@@ -56,7 +57,10 @@ func (k Kind) Key() string {
 }
 
 // Cause returns the error that the service's response names, or else the error of the request, shortened for a list.
-func Cause(dead republish.DeadLetter) string { return shortenCause(fullCause(dead)) }
+func Cause(dead republish.DeadLetter) string { return shortenCause(withoutAdvice(fullCause(dead))) }
+
+// withoutAdvice leaves out the advice in a conflict's error, which a list would repeat in every row.
+func withoutAdvice(text string) string { return strings.TrimSuffix(text, ". "+failure.ConflictAdvice) }
 
 // fullCause reduces the service's response, or else the error, to one line.
 func fullCause(dead republish.DeadLetter) string {

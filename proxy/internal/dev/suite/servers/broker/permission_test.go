@@ -136,7 +136,7 @@ func TestDepthOnThePageNeedsNoPermission(t *testing.T) {
 	r := d.Start(fixture.Env{"REDIS_URL": "redis://" + fixture.Shared.ClosedAddr}) // so that the messages stay in RabbitMQ
 	r.WaitProblem("store")
 	must.Omit(t, r.Page("/status"), "messages_ready") // only a request for the page reads the depth
-	d.Must(r.WaitFor(d.Ctx, "/", func(_ int, body []byte) bool { return strings.Contains(string(body), "<b>3</b> in RabbitMQ") }))
+	d.Must(r.WaitFor(d.Ctx, "/", func(_ int, body []byte) bool { return strings.Contains(string(body), "<b>3</b> in the queue") }))
 	must.Contain(t, r.Page("/status"), `"messages_ready": 3`)
 }
 
