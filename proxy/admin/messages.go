@@ -3,6 +3,7 @@ package admin
 import (
 	"slices"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
 	"rabbitonce/proxy/status"
@@ -115,6 +116,7 @@ func (a *api) newQuery(r *request) (*inspect.Query, error) {
 		return nil, err
 	}
 	query.Store = a.process.Store
+	query.InMemory = a.process.Cfg.Dedup.Store == dedup.StoreMemory
 
 	clearDeadlines(r.w) // each call to the store has its own timeout
 	return query, nil

@@ -3,6 +3,7 @@ package command
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"time"
 
@@ -50,6 +51,22 @@ func runChecks(ctx context.Context, c *invocation, options check.Options) error 
 	options.EnvFileWarnings = c.envFileWarnings
 
 	report, checkErr := check.Run(ctx, c.environ, c.version, options)
+	for i := range report.Findings {
+		finding := &report.Findings[i]
+		if finding.Remedy == "" { // the message may include one
+			finding.Message = c.pasteable(finding.Message)
+		}
+		finding.Remedy = c.pasteable(finding.Remedy)
+	}
+
+	if c.screen != nil {
+		showCheckReport(c.screen, report)
+		if checkErr != nil {
+			return errors.Join(checkErr, errLogged)
+		}
+		return nil
+	}
+
 	printErr := c.printResult(report, report.String())
 	return cmp.Or(printErr, checkErr)
 }

@@ -98,6 +98,9 @@ func ExecuteOn(
 		return ExitOK
 	}
 
+	finish := call.useTerminal(stdout, stderr)
+	defer finish()
+
 	if err := call.addSettingsFromFile(chosen.name, packagedEnvFile); err != nil {
 		return call.reportFailure(err)
 	}

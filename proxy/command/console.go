@@ -61,6 +61,7 @@ func runConsole(ctx context.Context, c *invocation, port int, fromQueue string) 
 	options := console.Options{
 		Queues:        queues,
 		From:          fromQueue,
+		Process:       new(c.process()),
 		SaveOriginals: true,
 		Log:           slog.New(slog.NewTextHandler(c.stderr, nil)),
 	}

@@ -31,14 +31,14 @@ func controlQueue(ctx context.Context, c *invocation, timeout time.Duration, rou
 		return response.Queue, answer.PrintJSON(c, response)
 	}
 	printPauses(c, response.Queue)
-	printNotes(c.stderr, response.Notes)
+	c.printNotes(c.stderr, response.Notes)
 	return response.Queue, nil
 }
 
 // printNotes prints each note on a line of its own.
-func printNotes(out io.Writer, notes []string) {
+func (c *invocation) printNotes(out io.Writer, notes []string) {
 	for _, note := range notes {
-		_, _ = fmt.Fprintf(out, "note: %s\n", answer.Escape(note))
+		_, _ = fmt.Fprintf(out, "note: %s\n", answer.Escape(c.pasteable(note)))
 	}
 }
 

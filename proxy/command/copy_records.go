@@ -3,7 +3,6 @@ package command
 import (
 	"context"
 	"fmt"
-	"io"
 	"time"
 
 	"rabbitonce/dedup"
@@ -53,7 +52,7 @@ func copyRecords(ctx context.Context, c *invocation) error {
 
 	prefixes := config.KeyPrefixes(cfg.Queues)
 
-	counts, err := dedup.CopyWithProgress(ctx, redisStore, sqlStore, copyProgressPrinter(c.stderr), prefixes...)
+	counts, err := dedup.CopyWithProgress(ctx, redisStore, sqlStore, copyProgressPrinter(c.reportProgress), prefixes...)
 	total := counts.Copied + counts.Kept // Kept counts the records that the table already had
 	if err != nil {
 		return fmt.Errorf("copy-records: stopped after %d record(s), and may be repeated: %w", total, err)
@@ -82,7 +81,7 @@ func copyRecords(ctx context.Context, c *invocation) error {
 }
 
 // copyProgressPrinter returns a function that prints how far a copy has come, at most every few seconds.
-func copyProgressPrinter(out io.Writer) func(dedup.Copied) {
+func copyProgressPrinter(report func(line string)) func(dedup.Copied) {
 	const interval = 5 * time.Second
 	quietSince := time.Now()
 
@@ -92,7 +91,7 @@ func copyProgressPrinter(out io.Writer) func(dedup.Copied) {
 		}
 
 		quietSince = time.Now()
-		_, _ = fmt.Fprintf(out, "copying: %d record(s) so far\n", counts.Copied+counts.Kept)
+		report(fmt.Sprintf("copying: %d record(s) so far", counts.Copied+counts.Kept))
 	}
 }
 

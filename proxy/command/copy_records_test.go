@@ -13,7 +13,7 @@ import (
 func TestALongCopyPrintsItsProgressEveryFewSeconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
-		progress := copyProgressPrinter(&out)
+		progress := copyProgressPrinter(func(line string) { out.WriteString(line + "\n") })
 
 		for second := range 12 {
 			progress(dedup.Copied{Copied: 100 * second, Kept: 1})

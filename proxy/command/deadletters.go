@@ -67,7 +67,8 @@ type deadLetterCall struct {
 	selector      deadletters.Selector
 	selectorWords *[]string // the options that filled selector
 
-	incompleteErr error // set by readSelection if another reader holds dead letters
+	lastAlarm     string // why the broker blocked the latest progress, or ""
+	incompleteErr error  // set by readSelection if another reader holds dead letters
 }
 
 // deadLetterAction runs an action of dead-letters, once its queue is open.
@@ -95,10 +96,16 @@ func (c *deadLetterCall) open(command *invocation) error {
 
 	command.host.SurviveClosedOutput() // after "| head", reading the queue must still end cleanly
 
+	// The log of each dead letter is the record of a script's changes. On a terminal, it would bury the result.
+	logOptions := &slog.HandlerOptions{Level: slog.LevelInfo}
+	if command.screen != nil {
+		logOptions.Level = slog.LevelWarn
+	}
+
 	c.invocation = command
 	c.queue, err = deadletters.Open(cfg, queue, deadletters.Options{
 		From: c.from,
-		Log:  slog.New(slog.NewTextHandler(c.stderr, nil)),
+		Log:  slog.New(slog.NewTextHandler(c.stderr, logOptions)),
 	})
 	return err
 }
@@ -142,7 +149,7 @@ func declareSelector(
 	return words
 }
 
-// printProgress prints a line such as "orders: 1200 of 5000 read, 40 handled" to standard error.
+// printProgress reports a line such as "orders: 1200 of 5000 read, 40 handled".
 func (c *deadLetterCall) printProgress(progress deadletters.Progress) {
 	text := fmt.Sprintf("%s: %d", c.queue.Name(), progress.Read)
 	if progress.Total > 0 {
@@ -157,7 +164,12 @@ func (c *deadLetterCall) printProgress(progress deadletters.Progress) {
 		text += "; waiting: " + progress.Waiting
 	}
 
-	c.printNote(text)
+	if c.screen != nil && progress.Waiting != "" && progress.Waiting != c.lastAlarm { // the line of progress cuts it off
+		c.printWarning(progress.Waiting)
+	}
+	c.lastAlarm = progress.Waiting
+
+	c.reportProgress(text)
 }
 
 // printNote prints one line to standard error, with control characters escaped.

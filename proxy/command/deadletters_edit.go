@@ -114,6 +114,7 @@ func (o *editOptions) editAndSend(ctx context.Context, c *deadLetterCall, detail
 		return err
 	}
 
+	c.showProgress("")
 	editorErr := runEditor(ctx, c.editor(), draftPath)
 	content, err := os.ReadFile(draftPath)
 	if err != nil {

@@ -2,10 +2,14 @@ package command
 
 import (
 	"context"
+	"errors"
 	"flag"
+	"fmt"
 	"net/http"
 
 	"rabbitonce/proxy/admin"
+	"rabbitonce/proxy/internal/tools/adminclient"
+	"rabbitonce/proxy/status"
 )
 
 func drainCommand() Command {
@@ -23,14 +27,32 @@ paused); 2 for invalid arguments or configuration.`,
 			return func(ctx context.Context, c *invocation) error {
 				printText := func(response admin.QueuesAnswer) {
 					printPauses(c, response.Queues...)
-					printNotes(c.stderr, response.Notes)
+					c.printNotes(c.stderr, response.Notes)
 				}
 
 				if *undo {
 					return callAdmin(ctx, c, admin.CallTimeout, http.MethodDelete, "/drain", nil, printText)
 				}
-				return callAdmin(ctx, c, *timeout, http.MethodPost, "/drain", nil, printText)
+
+				stop := c.watchQueues(ctx, waitingForWork)
+				err := callAdmin(ctx, c, *timeout, http.MethodPost, "/drain", nil, printText)
+				stop()
+
+				return explainDrainTimeout(ctx, c, err)
 			}
 		},
 	}
+}
+
+// explainDrainTimeout adds to the error of a timeout that the queues stay paused, if the process confirms that.
+func explainDrainTimeout(ctx context.Context, c *invocation, err error) error {
+	if !errors.Is(err, adminclient.ErrNotDone) {
+		return err
+	}
+
+	queues := c.readQueues(ctx)
+	if !allPausedBy(queues, status.PauseDrain) {
+		return err
+	}
+	return fmt.Errorf("%w: still %s. The queues stay paused. To resume them: rabbitonce drain --undo", err, waitingForWork(queues))
 }

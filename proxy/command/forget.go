@@ -47,5 +47,5 @@ func forget(
 
 	text := fmt.Sprintf("forgotten. %s\n\nIt was:\n%s",
 		inspect.AfterForget(query.Queue, deleted), deleted.Text(query.Queue))
-	return c.printResult(map[string]any{"forgotten": true, "was": deleted}, text)
+	return c.printResult(map[string]any{"forgotten": true, "was": deleted}, c.pasteable(text))
 }

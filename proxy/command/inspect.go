@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -91,7 +92,10 @@ func inspectMessage(ctx context.Context, c *invocation, query *inspect.Query, st
 			report.Queue, answer.Printable(report.ID))
 	}
 	for _, record := range records {
-		c.printf("%s\n", record.Text(query.Queue))
+		if slices.ContainsFunc(report.DeadLetters, func(dead foundDeadLetter) bool { return dead.ToDo == record.ToDo }) {
+			record.ToDo = "" // follows with the dead letter
+		}
+		c.printf("%s\n", c.pasteable(record.Text(query.Queue)))
 	}
 	printDeadLetterFindings(c, report.deadLetterFindings, time.Now())
 	printReplicaState(c, report.RecordsAnswer, time.Now())

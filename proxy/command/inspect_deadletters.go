@@ -162,7 +162,7 @@ func printDeadLetterFindings(c *invocation, findings deadLetterFindings, now tim
 		}
 		printField("cause", dead.Cause)
 		printField("details", dead.Show)
-		printField("to do", dead.ToDo)
+		printField("to do", c.pasteable(dead.ToDo))
 		c.printf("\n")
 	}
 

@@ -88,7 +88,7 @@ func printQueue(c *invocation, state admin.FailuresAnswer, now time.Time) {
 	}
 	if state.Nameless > 0 {
 		c.printf("\n%d message(s) without an ID were dead-lettered since this replica started.\n", state.Nameless)
-		c.printf("List the dead letters: %s\n", answer.Command("redrive", []string{state.Queue}, "--dry-run"))
+		c.printf("List the dead letters: %s\n", c.pasteable(answer.Command("redrive", []string{state.Queue}, "--dry-run")))
 		c.printf("With DEADLETTER_MODE=reject, add --from and the name of the queue behind the dead-letter exchange.\n")
 	}
 
@@ -98,7 +98,7 @@ func printQueue(c *invocation, state admin.FailuresAnswer, now time.Time) {
 	}
 	printFailures(c, state.Messages, now)
 	example := answer.Command("inspect", []string{state.Queue, exampleID(state.Messages)})
-	c.printf("\nDetails of one message: %s\n", example)
+	c.printf("\nDetails of one message: %s\n", c.pasteable(example))
 }
 
 // pointerToInspect matches a sentence of a remedy that refers to the list which inspect is about to print.
@@ -109,7 +109,7 @@ func printNotice(c *invocation, queue string, notice status.Notice) {
 	notice.Remedy = pointerToInspect.ReplaceAllString(notice.Remedy, "")
 
 	headline := answer.Escape(answer.Sentence(notice.What))
-	remedy := answer.Escape(notice.RemedyFor(queue))
+	remedy := answer.Escape(c.pasteable(notice.RemedyFor(queue)))
 	c.printf("\n%s\n  meanwhile  %s\n  to do      %s\n", headline, notice.Meanwhile, remedy)
 
 	if notice.Said != "" {
@@ -166,7 +166,7 @@ func printNoFailures(c *invocation, state admin.FailuresAnswer) {
 		c.printf("\nThis replica knows of no %smessage that failed or is pending.\n", qualifier)
 	}
 
-	c.printf("Count the queued, delayed and dead-lettered messages: rabbitonce check\n")
+	c.printf("Count the queued, delayed and dead-lettered messages: %s\n", c.pasteable("rabbitonce check"))
 	c.printf("Other replicas or consumers may also hold messages: rabbitmqctl list_consumers\n")
 }
 

@@ -6,14 +6,18 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"text/tabwriter"
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/tools/adminclient"
 	"rabbitonce/proxy/internal/tools/host"
+	"rabbitonce/proxy/internal/tools/terminal"
 	"rabbitonce/proxy/internal/tools/verify"
 )
 
@@ -27,8 +31,9 @@ type invocation struct {
 	envFile string   // --env-file
 
 	stdout  io.Writer
-	stderr  io.Writer // progress, logs and errors
-	written bool      // a result was printed
+	stderr  io.Writer        // progress, logs and errors
+	screen  *terminal.Screen // nil unless a reader is at a terminal
+	written bool             // a result was printed
 
 	envFileErr      error    // why the packaged settings file could not be read
 	envFileMistakes []string // in the packaged settings file; they fail only the check command
@@ -70,11 +75,26 @@ func (c *invocation) printError(err error) {
 	if c.json && !c.written {
 		_ = answer.PrintJSON(c, answer.Error{Error: err.Error()})
 	}
-	_, _ = fmt.Fprintln(c.stderr, err)
+	_, _ = fmt.Fprintln(c.stderr, c.pasteable(err.Error()))
+}
+
+// pasteable gives the commands that text suggests the --env-file of this command.
+func (c *invocation) pasteable(text string) string {
+	return remedy.WithEnvFile(text, c.reusableEnvFile())
+}
+
+// reusableEnvFile returns the path of --env-file, or "" if there is none that can be read again, as with a pipe.
+func (c *invocation) reusableEnvFile() string {
+	info, err := os.Stat(c.envFile)
+	if err != nil || !info.Mode().IsRegular() || strings.HasPrefix(c.envFile, "/dev/") {
+		return ""
+	}
+	return c.envFile
 }
 
 // reportMistake prints an error in the command line, and returns its exit code.
 func (c *invocation) reportMistake(err error) int {
+	c.envFile = "" // it may be part of the mistake
 	c.printError(err)
 	if m, ok := errors.AsType[mistake](err); ok {
 		_, _ = fmt.Fprint(c.stderr, m.usage)
@@ -115,7 +135,13 @@ func (c *invocation) process() adminclient.Process {
 }
 
 // loadConfig loads the configuration. Commands read their settings through the host, never from package config.
-func (c *invocation) loadConfig() (*config.Config, error) { return c.host.Load(c.environ, c.version) }
+func (c *invocation) loadConfig() (*config.Config, error) {
+	cfg, err := c.host.Load(c.environ, c.version)
+	if path := c.reusableEnvFile(); path != "" && err == nil {
+		cfg.EnvFile, _ = filepath.Abs(path) // stays empty if the working folder is gone
+	}
+	return cfg, err
+}
 
 // loadQueue loads the configuration, and the settings of the queue that the first argument names.
 func (c *invocation) loadQueue() (*config.Config, config.Queue, error) {

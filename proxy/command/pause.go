@@ -2,14 +2,19 @@ package command
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
 	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/replicas"
+	"rabbitonce/proxy/internal/tools/adminclient"
+	"rabbitonce/proxy/status"
 )
 
 func pauseCommand() Command {
@@ -59,15 +64,31 @@ func pauseOneReplica(ctx context.Context, c *invocation, options replicas.PauseO
 		return answer.Usagef("--reason, --for and --force need --all-replicas")
 	}
 
-	timeout := admin.CallTimeout
-	route := "/pause"
-	if options.Wait {
-		timeout = options.Timeout
-		route += "?wait=true"
+	if !options.Wait {
+		_, err := controlQueue(ctx, c, admin.CallTimeout, "/pause")
+		return err
 	}
 
-	_, err := controlQueue(ctx, c, timeout, route)
-	return err
+	name := c.args[0]
+	stop := c.watchQueues(ctx, func(queues []status.Queue) string { return waitingForRequests(onlyQueue(queues, name)) })
+	_, err := controlQueue(ctx, c, options.Timeout, "/pause?wait=true")
+	stop()
+
+	if !errors.Is(err, adminclient.ErrNotDone) {
+		return err
+	}
+	queue := onlyQueue(c.readQueues(ctx), name)
+	if !allPausedBy(queue, status.PauseAdmin) { // the request may not have arrived
+		return err
+	}
+	return fmt.Errorf("%w: still %s. The queue stays paused. To resume it: %s",
+		err, waitingForRequests(queue), answer.Command("resume", []string{name}))
+}
+
+// allPausedBy reports whether there are queues, and each has a pause for this reason.
+func allPausedBy(queues []status.Queue, reason status.PauseReason) bool {
+	isNotPaused := func(queue status.Queue) bool { return status.FindPause(queue.Paused, reason) == nil }
+	return len(queues) > 0 && !slices.ContainsFunc(queues, isNotPaused)
 }
 
 // pauseAllReplicas pauses a queue through the store. It prints the progress of --wait on stderr.
@@ -81,7 +102,15 @@ func pauseAllReplicas(ctx context.Context, c *invocation, options replicas.Pause
 		return answer.Usagef("--timeout must not be negative")
 	}
 
-	options.Progress = func(line string) { _, _ = fmt.Fprintln(c.stderr, line) }
+	options.Progress = func(line string) { _, _ = fmt.Fprintln(c.stderr, c.pasteable(line)) }
+	options.Waiting = func(reasons []string) {
+		if c.screen != nil {
+			c.showProgress("paused; waiting for " + strings.Join(reasons, "; "))
+		} else {
+			options.Progress("the pause is stored; waiting for:\n  " + strings.Join(reasons, "\n  "))
+		}
+	}
+
 	return controlAllReplicas(c, func(operator *replicas.Operator) (*replicas.Report, error) {
 		return operator.Pause(ctx, options)
 	})

@@ -15,8 +15,8 @@ Attempts and RETRY_MAX_AGE start again. Dead letters that are not selected, or b
 Needs the environment of the rabbitonce process, but neither the process nor the store. It is safe to interrupt, even with kill -9:
 at worst a message is in both queues, and the duplicate is detected. With --json, prints one object per line; the last is the summary.
 
-The service may already have processed messages with reason unknown-outcome. Check that first, and remove those it has with
---id ID --reason unknown-outcome --delete. If the selected dead letters of an ID have different bodies, nothing is deleted.
+The service may already have processed messages with reason unknown-outcome. Check that first, and finish those it has with
+"rabbitonce dead-letters done". With --delete, if the selected dead letters of an ID have different bodies, nothing is deleted.
 Exit code 0; 1 after an interruption or a failure, if an --id was not found, or if another reader holds dead letters;
 2 for invalid or ambiguous arguments.`
 
@@ -71,7 +71,7 @@ func redriveQueue(ctx context.Context, c *invocation, options *redrive.Options) 
 	defer stop()
 	c.host.SurviveClosedOutput() // the run must end cleanly even if its output is closed, as by "| head"
 
-	output := &redrive.Output{Out: c, Notes: c.stderr, JSON: c.json}
+	output := &redrive.Output{Out: c, Notes: notesWithProgress{Writer: c.stderr, call: c}, JSON: c.json}
 	runErr := redriver.Run(ctx, cfg, output)
 	printErr := output.Summary(&redriver.Report)
 	return errors.Join(runErr, printErr)

@@ -104,7 +104,7 @@ func printReplicas(c *invocation, report *replicas.Report) {
 		c.printf("queue %s: no pause of all replicas\n", queue)
 	} else {
 		c.printf("queue %s: paused on all replicas %s\n", queue, report.Pause.Detail())
-		c.printf("To end the pause: %s\n", replicas.ResumeCommand(report.Queue))
+		c.printf("To end the pause: %s\n", c.pasteable(replicas.ResumeCommand(report.Queue)))
 	}
 	if report.Drained {
 		c.printf("No request or job is in flight on the listed replicas.\n")
@@ -122,5 +122,5 @@ func printReplicas(c *invocation, report *replicas.Report) {
 	if len(report.Notes) > 0 {
 		c.printf("\n")
 	}
-	printNotes(c, report.Notes)
+	c.printNotes(c, report.Notes)
 }

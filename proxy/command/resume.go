@@ -35,7 +35,10 @@ or configuration.`,
 					return answer.Usagef("each replica has its own brake: use --release-brake without --all-replicas")
 				case *allReplicas:
 					return controlAllReplicas(c, func(operator *replicas.Operator) (*replicas.Report, error) {
-						return operator.Resume(ctx)
+						if report, err := operator.Resume(ctx); err != nil {
+							return report, err
+						}
+						return operator.AwaitResumed(ctx)
 					})
 				case *releaseBrake:
 					return resumeOneReplica(ctx, c, "/resume?release_brake=true")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"net/http"
 
 	"rabbitonce/dedup"
@@ -52,7 +53,8 @@ func retryNow(ctx context.Context, c *invocation, force bool) error {
 	ctx, stop := c.untilSignal(ctx)
 	defer stop()
 
-	report, runErr := retrynow.Run(ctx, cfg, &queue, store, retrynow.Options{Force: force})
+	showProgress := func(read, total int) { c.showProgress(fmt.Sprintf("%s: %d of %d read", queue.Name, read, total)) }
+	report, runErr := retrynow.Run(ctx, cfg, &queue, store, retrynow.Options{Force: force, Progress: showProgress})
 	if report == nil {
 		return runErr
 	}
@@ -78,7 +80,7 @@ func retryNowInProcess(ctx context.Context, c *invocation, queue string, force b
 func printRetryNow(c *invocation, report *retrynow.Report) {
 	c.printf("queue %s: %s\n", answer.Printable(report.Queue), report.Headline())
 	for _, line := range report.Details() {
-		c.printf("  %s\n", line)
+		c.printf("  %s\n", c.pasteable(line))
 	}
-	printNotes(c, report.Notes)
+	c.printNotes(c, report.Notes)
 }

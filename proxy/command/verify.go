@@ -108,6 +108,12 @@ func readFileInto(content *[]byte) func(string) error {
 }
 
 func runVerify(ctx context.Context, c *invocation, options verify.Options) error {
+	if c.screen != nil {
+		screen := newVerifyScreen(c.screen)
+		defer screen.finish()
+		c.stdout = screen
+	}
+
 	var progress io.Writer = c
 	if c.json {
 		progress = c.stderr

@@ -47,6 +47,7 @@ func waitReady(ctx context.Context, c *invocation, timeout time.Duration, proces
 	start := time.Now()
 	missing := client.Missing(ctx, processOnly)
 	for len(missing) > 0 {
+		c.showProgress("waiting for " + strings.Join(missing, "; "))
 		if err := backoff.Sleep(ctx, pollInterval); err != nil {
 			break // the time is up
 		}

@@ -106,7 +106,7 @@ func locateDead(q config.Queue, record dedup.Record) string {
 }
 
 // deadLetterRemedy tells the operator how to get a dead letter processed.
-func deadLetterRemedy(q config.Queue, messageID string, record dedup.Record) string {
+func deadLetterRemedy(q config.Queue, messageID string, record dedup.Record, inMemory bool) string {
 	var retry, discard string
 	if q.DeadLetterMode == config.DeadLetterByReject {
 		retry = "put it back from the queue of the dead-letter exchange"
@@ -118,8 +118,11 @@ func deadLetterRemedy(q config.Queue, messageID string, record dedup.Record) str
 	} else {
 		// Select by the reason too, because the dead letter of a conflict has the same ID.
 		reason := record.Reason.String()
-		retry = "run `" + redriveCommand(q, messageID, "--reason", reason) + "`"
-		discard = "run `" + redriveCommand(q, messageID, "--reason", reason, "--delete") + "`"
+		retry = "run `" + deadLetterCommand("dead-letters retry", q, messageID, reason) + "`"
+		discard = "run `" + deadLetterCommand("dead-letters done", q, messageID, reason) + "`"
+		if inMemory { // a command cannot record a success there
+			discard = "run `" + deadLetterCommand("dead-letters discard", q, messageID, reason) + "`"
+		}
 	}
 
 	if record.EverUnknown {
@@ -147,12 +150,11 @@ func deadLetterLocation(q config.Queue) string {
 	return q.DeadLetterQueue
 }
 
-// redriveCommand returns the command line that redrives the dead letters with one ID.
-func redriveCommand(q config.Queue, messageID string, options ...string) string {
+// deadLetterCommand returns the line of a command that acts on the dead letters with one ID and reason.
+func deadLetterCommand(command string, q config.Queue, messageID, reason string) string {
 	escapedID := strings.ReplaceAll(messageID, ",", `\,`) // --id takes a comma-separated list
-	selection := []string{"--id", printableOr(escapedID, "ID")}
 
-	return answer.Command("redrive", []string{q.Name}, append(selection, options...)...)
+	return answer.Command(command, []string{q.Name}, "--id", printableOr(escapedID, "ID"), "--reason", reason)
 }
 
 // printableOr returns text, or the placeholder if text is not printable: a command's argument cannot hold every byte.

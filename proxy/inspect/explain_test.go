@@ -33,12 +33,12 @@ func TestLocationFollowsTheSettings(t *testing.T) {
 	}
 }
 
-func TestRedriveCommandIsQuoted(t *testing.T) {
+func TestDeadLetterCommandIsQuoted(t *testing.T) {
 	q := configtest.Load(t, configtest.Env()).Queues[0]
 	for id, want := range map[string]string{
 		"one": "--id one", "a,b": `--id 'a\,b'`, "it's": `--id 'it'\''s'`, "a\x1b": "--id ID", "$(rm)": "--id '$(rm)'",
 	} {
-		if got := redriveCommand(q, id); !strings.HasSuffix(got, want) {
+		if got := deadLetterCommand("dead-letters retry", q, id, "rejected"); !strings.HasSuffix(got, want+" --reason rejected") {
 			t.Errorf("%q: %s, want %s", id, got, want)
 		}
 	}

@@ -21,6 +21,8 @@ type Query struct {
 	ID    string
 	Store *dedup.Store // set by the caller, once NewQuery has validated the arguments
 
+	InMemory bool // Store is that of DEDUP_STORE=memory, in which no command can record a success
+
 	candidates []id.ID
 	syntax     answer.Syntax
 }
@@ -31,6 +33,7 @@ type entry struct {
 	key      string
 	sighting dedup.Sighting
 	foreign  bool   // the value is not a record
+	inMemory bool   // see Query.InMemory
 	removal  string // if foreign: how to delete it
 }
 
@@ -115,6 +118,7 @@ func (q *Query) readEntry(ctx context.Context, candidate id.ID) (entry, error) {
 		source:   q.Queue.Dedup.Place(candidate),
 		key:      key,
 		sighting: sighting,
+		inMemory: q.InMemory,
 	}
 	if errors.Is(err, dedup.ErrForeignRecord) {
 		stored.foreign = true

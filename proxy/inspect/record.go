@@ -61,7 +61,10 @@ func describe(q config.Queue, messageID string, stored entry) RecordInfo {
 	}
 
 	info.setCommonFields(q, stored.sighting)
-	info.setStateFields(q, stored.sighting)
+	info.setStateFields(stored.sighting)
+	if record := stored.sighting.Record; record.State == dedup.StateDead {
+		info.ToDo = deadLetterRemedy(q, messageID, record, stored.inMemory)
+	}
 	return info
 }
 
@@ -88,7 +91,7 @@ func (r *RecordInfo) setCommonFields(q config.Queue, sighting dedup.Sighting) {
 }
 
 // setStateFields fills the fields that depend on the state of the record.
-func (r *RecordInfo) setStateFields(q config.Queue, sighting dedup.Sighting) {
+func (r *RecordInfo) setStateFields(sighting dedup.Sighting) {
 	record := sighting.Record
 
 	switch record.State {
@@ -106,7 +109,6 @@ func (r *RecordInfo) setStateFields(q config.Queue, sighting dedup.Sighting) {
 		r.Reason = record.Reason.String()
 		r.DeadID = record.DeadID
 		r.DeadAt = optionalTime(record.At)
-		r.ToDo = deadLetterRemedy(q, r.ID, record)
 		if sighting.Now.Before(record.NotBefore) { // an earlier request may still be running
 			r.NotBefore = optionalTime(record.NotBefore)
 		}

@@ -67,12 +67,12 @@ func TestRecordText(t *testing.T) {
 				State: dedup.StateDead, Attempts: 1, Unknown: 1, EverUnknown: true, At: now, NotBefore: now.Add(time.Minute),
 				Reason: dedup.ReasonUnknownOutcome, DeadID: "0123456789abcdef",
 			},
-			[]string{"dead-lettered: unknown-outcome", "0123456789abcdef", "orders.dead", "Only that dead letter", "not before", "in 1m0s", "to do            check whether the service", "`rabbitonce redrive orders --id one --reason unknown-outcome`"},
+			[]string{"dead-lettered: unknown-outcome", "0123456789abcdef", "orders.dead", "Only that dead letter", "not before", "in 1m0s", "to do            check whether the service", "`rabbitonce dead-letters retry orders --id one --reason unknown-outcome`"},
 			nil,
 		},
 		"dead for a moment": {
 			dedup.Record{State: dedup.StateDead, Attempts: 1, At: now, NotBefore: now, Reason: dedup.ReasonRejected, DeadID: "0123456789abcdef"},
-			[]string{"rejected", "on its way there", "to do            fix the cause, then run `rabbitonce redrive orders --id one --reason rejected`"},
+			[]string{"rejected", "on its way there", "to do            fix the cause, then run `rabbitonce dead-letters retry orders --id one --reason rejected`"},
 			[]string{"not before", "Only that dead letter", "check whether the service"},
 		},
 	} {

@@ -103,13 +103,13 @@ func (o *Output) printDeadLetter(dead republish.DeadLetter) error {
 func (o *Output) printProgress(report *Report, elapsed time.Duration) {
 	if report.DryRun || report.isDeletion { // nothing is put back
 		rate := float64(report.LookedAt) / elapsed.Seconds()
-		o.notef("%s: %d of %d looked at, %.0f a second", report.Queue, report.LookedAt, report.Letters, rate)
+		o.progressf("%s: %d of %d looked at, %.0f a second", report.Queue, report.LookedAt, report.Letters, rate)
 		return
 	}
 
 	rate := float64(report.PutBack) / elapsed.Seconds()
 	left := report.Letters - report.LookedAt
-	o.notef("%s: %d of %d looked at, %d put back, %d left, %.0f a second",
+	o.progressf("%s: %d of %d looked at, %d put back, %d left, %.0f a second",
 		report.Queue, report.LookedAt, report.Letters, report.PutBack, left, rate)
 }
 
@@ -126,6 +126,23 @@ func (o *Output) printAlarm(err error) {
 	} else {
 		o.notef("the broker accepts publishes again")
 	}
+}
+
+// progressReporter is a kind of Notes that treats progress differently, as a terminal does.
+type progressReporter interface{ ReportProgress(text string) }
+
+// progressf is notef for a line that the next one makes obsolete.
+func (o *Output) progressf(format string, args ...any) {
+	reporter, ok := o.Notes.(progressReporter)
+	if !ok {
+		o.notef(format, args...)
+		return
+	}
+
+	o.notesMu.Lock()
+	defer o.notesMu.Unlock()
+
+	reporter.ReportProgress(fmt.Sprintf(format, args...))
 }
 
 // notef writes one line to Notes. It is safe for concurrent use.

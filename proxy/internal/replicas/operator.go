@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/status"
 )
@@ -72,7 +74,8 @@ type PauseOptions struct {
 	Wait    bool
 	Timeout time.Duration // of the wait; 0 for no limit
 
-	Progress func(line string) // is told what the wait is waiting for; may be nil
+	Progress func(line string)      // gets the notes that cannot wait for the report; may be nil
+	Waiting  func(reasons []string) // is told whenever the wait is waiting for something else; may be nil
 }
 
 // Pause pauses all replicas. An error says whether the pause is stored. The report may be set despite an error.
@@ -164,9 +167,41 @@ func (o *Operator) Resume(ctx context.Context) (*Report, error) {
 	return report, nil
 }
 
-// resumeNotes says what the end of the pause does, and that it does not end the brake's pause.
-func (o *Operator) resumeNotes(found reading) []string {
-	notes := []string{"replicas that this pause has stopped resume within a few seconds, unless they have a pause of their own"}
+// AwaitResumed waits briefly until the replicas have followed the end of the pause, and lists them.
+func (o *Operator) AwaitResumed(ctx context.Context) (*Report, error) {
+	began := time.Now()
+	for {
+		found, err := o.registry.readAll(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("the queue is resumed, but its replicas cannot be listed: %w", err)
+		}
+
+		if !found.hasLaggingRow() || time.Since(began) >= rowLag || backoff.Sleep(ctx, pollInterval) != nil {
+			report := o.newReport(found)
+			report.Notes = o.resumeNotes(found)
+			return report, nil
+		}
+	}
+}
+
+// hasLaggingRow reports whether a running replica has not confirmed the latest pause or resume.
+func (r reading) hasLaggingRow() bool {
+	return slices.ContainsFunc(r.liveRows(), func(live row) bool { return live.generation < r.pause.generation })
+}
+
+// resumeNotes says whether the replicas have resumed, and that the command does not end the brake's pause.
+func (o *Operator) resumeNotes(found reading) (notes []string) {
+	isPaused := func(r row) bool { return r.activity.State == Paused || r.activity.State == Pausing }
+
+	switch {
+	case found.hasLaggingRow():
+		notes = append(notes, "replicas that this pause has stopped resume within a few seconds, unless they have a pause of their own")
+	case slices.ContainsFunc(found.liveRows(), isPaused):
+		notes = append(notes, "a replica that is still paused has a pause of its own. To end that, run this beside it: "+
+			answer.Command("resume", []string{o.queue.Name}))
+	default:
+		notes = append(notes, "every running replica has seen that the pause is over")
+	}
 
 	isBraked := func(r row) bool { return r.activity.State == Braked }
 	if slices.ContainsFunc(found.liveRows(), isBraked) {

@@ -95,8 +95,8 @@ func (w *waiter) awaitReplicas(ctx context.Context) error {
 		latest := strings.Join(remaining, "\n  ")
 		if latest != waitingFor && ctx.Err() == nil { // a poll that timed out would hide the real cause
 			waitingFor = latest
-			if w.opts.Progress != nil {
-				w.opts.Progress("the pause is stored; waiting for:\n  " + waitingFor)
+			if w.opts.Waiting != nil {
+				w.opts.Waiting(remaining)
 			}
 		}
 

@@ -23,6 +23,9 @@ import (
 // CallTimeout is the timeout for calls that the process answers at once.
 const CallTimeout = 10 * time.Second
 
+// ErrNotDone is wrapped by the error of a call that has timed out.
+var ErrNotDone = errors.New("not done")
+
 // healthTimeout is the timeout for calls to HEALTH_ADDR.
 const healthTimeout = 3 * time.Second
 
@@ -47,7 +50,7 @@ func (p Process) Call(ctx context.Context, timeout time.Duration, method, path s
 
 	if timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not done within %v", timeout))
+		ctx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w within %v", ErrNotDone, timeout))
 		defer cancel()
 	}
 

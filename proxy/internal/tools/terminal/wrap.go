@@ -1,14 +1,31 @@
 package terminal
 
 import (
+	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"unicode"
 
 	"golang.org/x/text/width"
+
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
-// Wrap breaks one line of text at blanks, into lines of at most this many columns. It never breaks a word, or a command
-// between backticks, which must still work when it is pasted. If those are too long, they get a line of their own.
+// operand matches a blank and a word that is no option. The word may have quoted blanks in it.
+const operand = `(?: -?(?:'[^']*'|[^\s'-])(?:'[^']*'|[^\s'])*)`
+
+// commandPattern matches what must still work when it is pasted: text between backticks, a command of this program with
+// its first arguments and its options, or another command up to the end of its clause.
+const commandPattern = "`[^`]*`" +
+	`|(?:rabbitonce --env-file` + operand + `{2}|` + remedy.CommandStart + `)` +
+	operand + `{0,3}(?: --\S+` + operand + `?)*(?: --` + operand + `{1,2})?` +
+	`|(?:rabbitmqctl|redis-cli|\w+=\$\(\w+\)) (?:'[^']*'|[^.,]|[.,]\S)*`
+
+var commands = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(commandPattern) })
+
+// Wrap breaks one line of text at blanks, into lines of at most this many columns. It never breaks a word or a command.
+// If those are too long, they get a line of their own, which the terminal continues without a line break.
 func Wrap(text string, columns int) []string {
 	var lines []string
 	line := ""
@@ -24,26 +41,35 @@ func Wrap(text string, columns int) []string {
 	return append(lines, line)
 }
 
-// Hang wraps text behind a label, and indents the following lines as far as the label reaches. Each line ends with a
-// line break.
+// Hang wraps text behind a label, and indents the following lines as far as the label reaches. A long command is
+// indented less. Each line ends with a line break.
 func Hang(label, text string, columns int) string {
+	const leastIndent = 2
+
 	indent := Width(label)
 	lines := Wrap(text, columns-indent)
 
-	return label + strings.Join(lines, "\n"+strings.Repeat(" ", indent)) + "\n"
+	result := label + lines[0] + "\n"
+	for _, line := range lines[1:] {
+		room := max(leastIndent, columns-Width(line))
+		result += strings.Repeat(" ", min(indent, room)) + line + "\n"
+	}
+	return result
 }
 
 // splitWords returns the pieces that Wrap keeps together, each with the blanks before it.
 func splitWords(text string) (words []string) {
 	text = strings.TrimRight(text, " ")
+	spans := commands().FindAllStringIndex(text, -1)
 	start := 0
-	quoted := false
 
-	for i := range len(text) {
-		switch {
-		case text[i] == '`':
-			quoted = !quoted && strings.Contains(text[i+1:], "`")
-		case text[i] == ' ' && !quoted && i > 0 && text[i-1] != ' ':
+	for i := 1; i < len(text); i++ {
+		if text[i] != ' ' || text[i-1] == ' ' {
+			continue
+		}
+
+		inCommand := slices.ContainsFunc(spans, func(span []int) bool { return span[0] < i && i < span[1] })
+		if !inCommand {
 			words = append(words, text[start:i])
 			start = i
 		}

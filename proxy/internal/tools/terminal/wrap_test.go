@@ -17,8 +17,11 @@ func TestWrap(t *testing.T) {
 		"  one  two three":          "  one  two|three",
 		"see http://a.example/b ok": "see|http://a.example/b|ok",
 		"run `a b c d e f g`, then": "run|`a b c d e f g`,|then",
-		"a ` b c d e f":             "a ` b c d|e f",
-		"注文注文 注文":                   "注文注文|注文",
+		"so rabbitonce resume 'a b' --all-replicas now ok":      "so|rabbitonce resume 'a b' --all-replicas now|ok",
+		"rabbitonce tries again":                                "rabbitonce|tries|again",
+		"run rabbitmqctl set_policy a '{b, c. d}' e.f. Then go": "run|rabbitmqctl set_policy a '{b, c. d}' e.f.|Then go",
+		"a ` b c d e f": "a ` b c d|e f",
+		"注文注文 注文":       "注文注文|注文",
 	} {
 		must.Equal(t, text, want, strings.Join(Wrap(text, 10), "|"))
 	}

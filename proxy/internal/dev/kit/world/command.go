@@ -107,6 +107,9 @@ func (w *World) StartCommand(call Call) *RunningCommand {
 
 // needsRealMachine reports whether a command line would open sockets that no host replaces.
 func needsRealMachine(args []string) bool {
+	if len(args) >= 2 && args[0] == "--env-file" {
+		args = args[2:]
+	}
 	if len(args) == 0 || strings.HasPrefix(args[0], "--env-file") {
 		return true
 	}

@@ -50,7 +50,7 @@ func TestPrintedCommandsCanBePasted(t *testing.T) {
 	list := d.RunCommand(settings, "redrive", "--dry-run", "--", d.Queue).Out
 	paste(list, `(rabbitonce inspect .*)`, "in queue "+d.Queue+". Keys checked")
 	record := paste(overview, `one message: (.*)`, "message ID -Vx3")
-	paste(record, "`([^`]*--delete[^`]*)`", "deleted: 1")
+	paste(strings.ReplaceAll(record, "`rabbitonce", "`echo y | rabbitonce"), "`([^`]*dead-letters done[^`]*)`", "marked as done: 1")
 }
 
 // Catches: a response that the operator is not shown, or that shows in the log or on the open listener.

@@ -123,13 +123,13 @@ func TestAdvisedDeletionSparesOtherBodies(t *testing.T) {
 	if refused.Code != 2 || !strings.Contains(refused.Out, "deleted: 0") || !strings.Contains(refused.Notes, "different bodies") {
 		t.Fatalf("without a choice: exit code %d", refused.Code)
 	}
-	advised := regexp.MustCompile("`([^`]*--delete[^`]*)`").FindStringSubmatch(d.RunCommand(settings, "inspect", d.Queue, "x").Out)
+	advised := regexp.MustCompile("`([^`]*dead-letters done[^`]*)`").FindStringSubmatch(d.RunCommand(settings, "inspect", d.Queue, "x").Out)
 	if advised == nil {
-		t.Fatal("inspect advises no deletion")
+		t.Fatal("inspect does not say how to finish it")
 	}
 	must.Contain(t, doctest.Read(t, "docs/dead-letters.md"), strings.NewReplacer(d.Queue, "QUEUE", "--id x", "--id ID").Replace(advised[0]))
-	for _, want := range []string{"deleted: 1 (unknown-outcome 1)", "not found: x"} { // the second time it must find nothing else
-		d.Paste(nil, advised[1], want)
+	for _, want := range []string{"marked as done: 1", "no dead letter is selected"} { // the second time it must find nothing else
+		d.Paste(nil, "echo y | "+advised[1], want)
 	}
 	const second = "--body 16367aacb67a" // the beginning of its SHA-256
 	if got := d.RedriveWith(nil, d.Queue, "--id", "x", "--reason", "conflict", "--delete"); got.Code != 2 || !strings.Contains(got.Notes, second) {

@@ -162,7 +162,7 @@ func (q *recipeQueue) inboxSkipsOnlyDuplicates() {
 	delete(q.env, "FORWARD_HEADERS")
 	check := q.Launch(q.Binary, q.Settings(q.env), "check", "--env-file", filepath.Join(q.recipe.source, "rabbitonce.env"))
 	check.Exits(0)
-	must.Omit(q, check.Logs.Text(), "warn  service", "rabbitonce.env")
+	must.Omit(q, check.Logs.Text(), "warn  service", "rabbitonce.env: ")
 }
 
 const (

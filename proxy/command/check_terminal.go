@@ -1,0 +1,50 @@
+package command
+
+import (
+	"fmt"
+
+	"rabbitonce/proxy/check"
+	"rabbitonce/proxy/internal/base/format"
+	"rabbitonce/proxy/internal/tools/terminal"
+)
+
+// showCheckReport prints the findings on a terminal. It ends with their count, and with the failures and their remedies.
+func showCheckReport(screen *terminal.Screen, report check.Report) {
+	subjectColumns := 0
+	for _, finding := range report.Findings {
+		subjectColumns = max(subjectColumns, terminal.Width(finding.Subject))
+	}
+
+	var failures []terminal.Row
+	warnings := 0
+	for _, finding := range report.Findings {
+		row := terminal.Row{Level: finding.Level.String(), Subject: finding.Subject, Message: finding.Message, Remedy: finding.Remedy}
+		switch row.Level {
+		case "FAIL":
+			failures = append(failures, row)
+			row.Remedy = "" // follows at the end
+		case "warn":
+			warnings++
+		}
+		screen.PrintRow(row, subjectColumns)
+	}
+
+	screen.Print(terminal.Plain, "", "")
+	screen.Print(terminal.StyleOf(report.Worst.String()), "", checkVerdict(len(failures), warnings))
+	for _, failure := range failures {
+		screen.PrintRow(failure, terminal.Width(failure.Subject))
+	}
+}
+
+func checkVerdict(failures, warnings int) string {
+	switch {
+	case failures > 0 && warnings > 0:
+		return fmt.Sprintf("%s above, and %s failed:", format.Plural(warnings, "warning"), format.Plural(failures, "check"))
+	case failures > 0:
+		return format.Plural(failures, "check") + " failed:"
+	case warnings > 0:
+		return "No check failed, but see " + format.Plural(warnings, "warning") + " above."
+	default:
+		return "All checks passed."
+	}
+}
