@@ -191,7 +191,7 @@ docs-commands: ## run the manual's commands; needs root
 	MAKEFLAGS= GOFLAGS="$$(go env GOFLAGS) -pgo=off" go test -count=1 -timeout 20m -tags release -v $(SUITE)/release/docscheck
 
 install-check: $(GOTESTSUM) ## test go install, the packages, and the files for Docker and Kubernetes; needs root
-	@.ci/install rabbitmq redis packages
+	@.ci/install rabbitmq redis packages shells
 	@$(SERVER_TEST) -tags release -p 1 $(SUITE)/release/install $(SUITE)/release/packaging
 
 mutations: ## check that the fault suite notices removed rules (MUTATION=regexp)
