@@ -44,8 +44,7 @@ func TestHelpFitsEightyColumns(t *testing.T) {
 	}
 
 	for line := range strings.SplitSeq(strings.Join(texts, ""), "\n") {
-		isVerifyExample := strings.Contains(line, "--database postgres://")
-		if terminal.Width(line) > helpColumns && !isVerifyExample {
+		if terminal.Width(line) > helpColumns {
 			t.Errorf("too long: %s", line)
 		}
 	}

@@ -21,10 +21,12 @@ func verifyCommand() Command {
 		Short: "test that your handler does the work once, on a test database",
 		Long: `Sends messages to a test instance of your service, makes its writes and commits fail from inside its
 database, and counts how often the work was done. Needs PostgreSQL, MariaDB or MySQL, but no broker and no store.
+
 NEVER USE IT ON PRODUCTION: it leaves rows behind, adds triggers while it runs, and ends the service's connections.
 
   rabbitonce verify --url http://127.0.0.1:8080/orders --body order.json \
-      --database postgres://app@127.0.0.1/shop_test --disposable shop_test --work orders,accounts
+      --database postgres://app@127.0.0.1/shop_test \
+      --disposable shop_test --work orders,accounts
 
 The FORWARD_ settings apply, except for those that name a server. Put a token into FORWARD_HEADERS.
 Exit code 0 if it passed; 1 for a flaw; 2 if it could not start; 3 for an open question or a trial that could not run.`,
