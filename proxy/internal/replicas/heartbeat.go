@@ -143,6 +143,7 @@ func (h *heartbeat) join(ctx context.Context, found reading) error {
 		return err
 	}
 	h.joined = true
+	h.member.joinedAt.CompareAndSwap(0, toMillis(found.now))
 	return nil
 }
 

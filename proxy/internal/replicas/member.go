@@ -52,6 +52,7 @@ type Member struct {
 	registry  registry
 	metrics   metrics
 	processID string
+	joinedAt  atomic.Int64                 // of the first join, in milliseconds of the store's clock
 	pause     atomic.Pointer[status.Pause] // nil unless all replicas are paused
 	failure   atomic.Pointer[string]       // why the latest round failed; nil if it did not, or the store was down
 
@@ -219,4 +220,17 @@ func (m *Member) OtherStates() (states []State, known bool) {
 		}
 	}
 	return states, list != nil
+}
+
+// ContemporaryStates is like OtherStates, but omits the replicas that have not written their row since this one joined.
+// A living replica does that within writeInterval.
+func (m *Member) ContemporaryStates() (states []State) {
+	joinedAt := fromMillis(m.joinedAt.Load())
+
+	for _, replica := range m.List() {
+		if replica.Name != m.opts.Name && !replica.LastSeen.Before(joinedAt) {
+			states = append(states, State(replica.State))
+		}
+	}
+	return states
 }

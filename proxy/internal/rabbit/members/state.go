@@ -108,6 +108,16 @@ func (r Reading) Lasting(earlier Reading) Reading {
 	return lasting
 }
 
+// IsUnreplicatedAndUp reports whether no queue has a second member or is down.
+func (r Reading) IsUnreplicatedAndUp() bool {
+	for _, state := range r {
+		if len(state.Members) > 1 || state.Outage != "" {
+			return false
+		}
+	}
+	return true
+}
+
 // DownRemedy says what to do about a queue that is down.
 const DownRemedy = "bring the broker's nodes back, and do not delete the queue: it still holds its messages. " +
 	"If all nodes run, rabbitmq-diagnostics cluster_status shows which of them are cut off"

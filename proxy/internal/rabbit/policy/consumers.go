@@ -20,6 +20,14 @@ func (g *Guard) LearnLostConsumer() {
 	g.update(func() { g.broker.LostConsumer = true })
 }
 
+// HasLivingCompany reports whether the source queue has a consumer outside this process that cannot be a lost one of it.
+func (g *Guard) HasLivingCompany() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	return g.broker.OtherConsumers && !g.broker.LostConsumer
+}
+
 // HasSingleActiveConsumer reports whether the source queue is known to deliver to one consumer at a time.
 func (v *Verdict) HasSingleActiveConsumer() bool {
 	return len(v.sources) > 0 && v.sources[0].hasSingleActiveConsumer() // no policy can change this argument

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -15,22 +16,39 @@ import (
 const (
 	// membersInterval is the pause between two readings of the members. A reading is one request.
 	membersInterval = 15 * time.Second
+	// quietInterval replaces it while no queue has a second member, as on a single node, or the list is too long.
+	quietInterval = time.Minute
 	// roundsPerExamination spaces the requests that find stopped members, of which each own queue takes one.
 	roundsPerExamination = 20
 	// membersMaxAge is how long a reading stays in force while the management API fails.
 	membersMaxAge = time.Minute
 )
 
-// watchMembers keeps the guards informed of the members of their queues, until ctx ends. It logs no failure of the
-// management API, because Run does.
+// watchMembers keeps the guards informed of the members of their queues, until ctx ends. Run logs the failures of
+// the management API, except for a list of queues that is too long.
 func (r *Reader) watchMembers(ctx context.Context) {
 	var previous members.Reading
 	var readAt time.Time
+	wasTooLong := false
+	pause := membersInterval
 
-	for round := 0; backoff.Sleep(ctx, membersInterval) == nil; round++ {
+	for round := 0; backoff.Sleep(ctx, pause) == nil; round++ {
 		isDue := func(queue string) bool { return round%roundsPerExamination == 0 || len(previous[queue].Stalled) > 0 }
 
 		latest, err := readMembers(ctx, r.currentConfig(), isDue)
+
+		isTooLong := errors.Is(err, errTooLong)
+		if isTooLong && !wasTooLong {
+			r.log.Warn("the vhost has too many queues to list: queues that are down or lack members go unseen",
+				"hint", "watch them with rabbitmq-queues quorum_status, or give the service a vhost of its own")
+		}
+		wasTooLong = isTooLong
+
+		pause = membersInterval
+		if isTooLong || err == nil && latest.IsUnreplicatedAndUp() {
+			pause = quietInterval
+		}
+
 		if err == nil {
 			readAt = time.Now()
 		} else if time.Since(readAt) < membersMaxAge {

@@ -299,3 +299,32 @@ func TestRejectsAreWarnedOfUntilTheFirstReading(t *testing.T) {
 		must.Equal(t, "warnings after a reading", 0, len(r.warnings.List()))
 	})
 }
+
+func TestMembersAreReadLessOftenWhereThatShowsLittle(t *testing.T) {
+	const listPath = "/api/queues/shop"
+	ordersOn := func(nodes string) http.HandlerFunc {
+		const queue = `[{"name":"orders","vhost":"shop","type":"quorum","leader":"a","members":[%s],"online":[%[1]s]}]`
+		return says(fmt.Sprintf(queue, nodes))
+	}
+
+	for name, c := range map[string]struct {
+		answer          http.HandlerFunc
+		asked, warnings int
+	}{
+		"three members": {answer: ordersOn(`"a","b","c"`), asked: 12},
+		"one member":    {answer: ordersOn(`"a"`), asked: 3},
+		"too long":      {answer: failures["huge"], asked: 3, warnings: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				a, cfg := newAPI(t, "[]")
+				a.answer(listPath, c.answer)
+				_, _, logged := run(t, cfg)
+
+				pass(3*time.Minute + time.Second)
+				must.Equal(t, "listings", c.asked, a.asked[listPath])
+				must.Equal(t, "warnings", c.warnings, strings.Count(logged.String(), "too many queues to list"))
+			})
+		})
+	}
+}

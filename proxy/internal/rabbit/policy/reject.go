@@ -79,7 +79,7 @@ func ProbeTarget(conn *broker.Connection, declaration broker.Declaration) Answer
 	switch {
 	case err == nil:
 		return Yes
-	case broker.HasCode(err, broker.NotFound):
+	case broker.HasCode(err, broker.NotFound) && !broker.IsQueueDown(broker.Explain(err)):
 		return No
 	}
 	return Unknown

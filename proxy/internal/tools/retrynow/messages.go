@@ -15,7 +15,7 @@ import (
 // returnAll returns the messages of the wait queues to the source queue. It counts them first, because many come back
 // to a wait queue meanwhile. The end of ctx stops it between two messages, and the end of stepCtx at once.
 func (r *run) returnAll(ctx, stepCtx context.Context) error {
-	waitQueues, total, err := countWaitQueues(r.conn, r.queue)
+	waitQueues, total, err := countWaitQueues(ctx, r.cfg, r.conn, r.queue)
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ type Options struct {
 // run is one use of the command.
 type run struct {
 	Options
+	cfg      *config.Config
 	queue    *config.Queue
 	store    *dedup.Store
 	operator *replicas.Operator
@@ -59,6 +60,7 @@ func Run(ctx context.Context, cfg *config.Config, queue *config.Queue, store *de
 
 	r := &run{
 		Options:  opts,
+		cfg:      cfg,
 		queue:    queue,
 		store:    store,
 		operator: replicas.NewOperator(cfg, queue, store),
@@ -97,7 +99,7 @@ func (r *run) checkSafe(ctx context.Context) error {
 		return err
 	}
 
-	_, waiting, err := countWaitQueues(r.conn, r.queue)
+	_, waiting, err := countWaitQueues(ctx, r.cfg, r.conn, r.queue)
 	if err != nil || waiting == 0 || r.Force {
 		return err
 	}

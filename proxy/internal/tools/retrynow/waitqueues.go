@@ -6,6 +6,8 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/rabbit/members"
+	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/rabbit/tempconn"
 )
 
@@ -15,8 +17,11 @@ type waitQueue struct {
 	ready int
 }
 
-// countWaitQueues returns the wait queues that hold retries, shortest wait first, and the sum of their messages.
-func countWaitQueues(conn *broker.Connection, queue *config.Queue) (inUse []waitQueue, total int, err error) {
+// countWaitQueues returns the wait queues that hold retries, shortest wait first, and the sum of their messages. It
+// fails if one of them is known to be down.
+func countWaitQueues(
+	ctx context.Context, cfg *config.Config, conn *broker.Connection, queue *config.Queue,
+) (inUse []waitQueue, total int, err error) {
 	if queue.Ordering.Enabled() { // its wait queue holds only dead letters that the broker has refused
 		return nil, 0, nil
 	}
@@ -25,7 +30,7 @@ func countWaitQueues(conn *broker.Connection, queue *config.Queue) (inUse []wait
 		wait := broker.WaitQueue(queue.Name, step)
 
 		ready, _, err := broker.CountQueue(conn, wait.Queue, broker.AccessRead)
-		if broker.HasCode(err, broker.NotFound) { // it is declared with its first message
+		if broker.HasCode(err, broker.NotFound) && !broker.IsQueueDown(err) { // it is declared with its first message
 			continue
 		}
 		if err != nil {
@@ -35,6 +40,12 @@ func countWaitQueues(conn *broker.Connection, queue *config.Queue) (inUse []wait
 		if ready > 0 {
 			inUse = append(inUse, waitQueue{Destination: wait, ready: ready})
 			total += ready
+			continue
+		}
+
+		// A queue without a leader counts as empty too.
+		if outage := policy.ReadOutage(ctx, cfg, wait.Queue); outage != "" {
+			return nil, 0, fmt.Errorf("the queue %s is down, because %s: %s", wait.Queue, outage, members.DownRemedy)
 		}
 	}
 	return inUse, total, nil
@@ -57,7 +68,7 @@ func CountWaiting(ctx context.Context, cfg *config.Config, queues []*config.Queu
 
 	results := make([]Waiting, len(queues))
 	for i, queue := range queues {
-		_, count, err := countWaitQueues(conn, queue)
+		_, count, err := countWaitQueues(ctx, cfg, conn, queue)
 		results[i] = Waiting{Count: count, Err: client.Advise(err)}
 	}
 	return results, ctx.Err()

@@ -2,6 +2,7 @@ package lostconsumer
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -40,12 +41,16 @@ func (t *Tracker) Watch(ctx context.Context, running *sync.WaitGroup, deliveries
 		ctx, cancel := context.WithDeadline(ctx, until)
 		defer cancel()
 
+		hostIsLost := true
 		for pause := quietTime; backoff.Sleep(ctx, pause) == nil; pause = evidenceInterval {
 			if blocksQueue && deliveries() > 0 {
 				return
 			}
 
-			if t.isNodeLost(ctx, loss.host) || blocksQueue && t.standsByAlone(ctx) {
+			hostIsLost = hostIsLost && t.isUnreachable(ctx, loss.host) // a host that has answered is not dialed again
+			lacksMember := len(t.Guard.SourceMembers().Offline) > 0
+
+			if hostIsLost || lacksMember || blocksQueue && t.standsByAlone(ctx) {
 				t.show(until)
 			} else {
 				t.hide()
@@ -54,27 +59,30 @@ func (t *Tracker) Watch(ctx context.Context, running *sync.WaitGroup, deliveries
 	})
 }
 
-// isNodeLost reports whether the cluster lacks a node, by the management API or by the lost consumer's own host. A
-// connection can also be lost on a sound broker, which keeps no messages.
-func (t *Tracker) isNodeLost(ctx context.Context, host string) bool {
-	if len(t.Guard.SourceMembers().Offline) > 0 {
-		return true
-	}
+// isUnreachable reports whether the lost consumer's host gives no answer. A connection can also be lost on a sound
+// broker, which keeps no messages. A refusal, as at max-connections, is an answer.
+func (t *Tracker) isUnreachable(ctx context.Context, host string) bool {
 	if broker.HostOf(t.Keeper.LatestConnection()) == host {
 		return false
 	}
 
 	conn, err := t.Keeper.DialAddress(ctx, host, forLooking)
 	if err != nil {
-		return ctx.Err() == nil
+		noAnswer := []string{"unreachable", "network", "tls"}
+		return ctx.Err() == nil && slices.Contains(noAnswer, broker.EndReasonOf(err).String())
 	}
 
 	broker.Disconnect(conn)
 	return false
 }
 
-// standsByAlone reports whether messages are ready for a single active consumer that is no replica.
+// standsByAlone reports whether messages are ready for a single active consumer that is no replica. On one
+// node, that is most likely a living consumer of another program.
 func (t *Tracker) standsByAlone(ctx context.Context) bool {
+	if t.hasOneNode() {
+		return false
+	}
+
 	ready, _, _ := t.count(ctx, t.Keeper.LatestConnection()) // the session reports an error
 	return ready > 0 && !t.otherReplicaConsumes()
 }

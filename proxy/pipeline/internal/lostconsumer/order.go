@@ -30,6 +30,10 @@ func (t *Tracker) Consume(ctx context.Context, start func() (*broker.Consumer, e
 	if t.loss == nil || !t.Cfg.Ordering.Enabled() || brokerKeepsOrder {
 		return start()
 	}
+	if t.loss.hadNoOrder {
+		t.loss = nil
+		return start()
+	}
 	defer t.hide()
 
 	for {
@@ -45,7 +49,13 @@ func (t *Tracker) Consume(ctx context.Context, start func() (*broker.Consumer, e
 			return nil, err
 		}
 
-		if isCertain || !t.hasCompany(ctx, consumer) {
+		isEarly := !isCertain && t.hasCompany(ctx, consumer)
+		if !isCertain && ctx.Err() != nil { // the next start must still know of the loss
+			consumer.Close()
+			return nil, context.Cause(ctx)
+		}
+
+		if !isEarly {
 			t.endWait()
 			return consumer, nil
 		}
@@ -72,6 +82,9 @@ func (t *Tracker) awaitReturn(ctx context.Context, parked int) (isCertain bool, 
 		keepalives := t.Keeper.OwnConsumers() - 1
 
 		switch {
+		case parked > 0 && isUnanswered(countErr) && time.Since(shownAt) < t.loss.longestWait():
+			// Giving up would return the parked deliveries too early.
+
 		case countErr != nil: // starting a consumer reports what is wrong
 			return false, context.Cause(ctx)
 
@@ -121,7 +134,7 @@ func (t *Tracker) isWaitOver() bool {
 		loss.countedSince = time.Now()
 	}
 
-	until := loss.countedSince.Add(loss.keptFor).Add(margin)
+	until := loss.countedSince.Add(loss.longestWait())
 	if time.Now().After(until) {
 		loss.outlasted = true
 		return true
@@ -134,22 +147,31 @@ func (t *Tracker) isWaitOver() bool {
 	return false
 }
 
+// longestWait is how long after its first count the lost consumer may still have its deliveries.
+func (l *loss) longestWait() time.Duration { return l.keptFor + margin }
+
 // hasCompany reports whether the queue has another consumer to wait for, beside one that has just started. That start
-// has proved that the queue has a leader, so its counts now mean what they say.
+// has proved that the queue had a leader, so it repeats a count that fails or shows no consumer.
 func (t *Tracker) hasCompany(ctx context.Context, consumer *broker.Consumer) bool {
-	ctx, cancel := context.WithTimeout(ctx, countTimeout)
+	ctx, cancel := context.WithTimeout(ctx, t.loss.longestWait())
 	defer cancel()
+
+	pauses := backoff.Backoff{First: firstPause, Last: lastPause}
+
+	// The wait can end while the counts fail, but the consumer's deliveries have overtaken the lost ones by then.
+	startedDuringWait := time.Since(t.loss.countedSince) < t.loss.longestWait()
 
 	for {
 		_, consumers, err := consumer.Count(ctx)
-		if err != nil {
+		if err != nil && !isUnanswered(err) {
 			return false // the session reports what is wrong
 		}
+
 		if consumers > 0 {
-			return consumers > t.Keeper.OwnConsumers() && !t.isWaitOver()
+			return consumers > t.Keeper.OwnConsumers() && (startedDuringWait || !t.isWaitOver())
 		}
 
-		if err := backoff.Sleep(ctx, firstPause); err != nil {
+		if err := backoff.Sleep(ctx, pauses.Next()); err != nil {
 			return false
 		}
 	}

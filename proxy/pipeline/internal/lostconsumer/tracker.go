@@ -49,6 +49,7 @@ type loss struct {
 	hadDelivery  bool          // so it was no standby
 	hadUnsettled bool          // so the queue cannot be both empty and without a consumer
 	keptFor      time.Duration // how long the broker may keep the deliveries
+	hadNoOrder   bool          // the queue has one node, and another consumer shared its messages already
 
 	countedSince time.Time // when the broker first counted a consumer afterwards; zero until then
 	outlasted    bool      // the broker still counted one after keptFor
@@ -62,7 +63,7 @@ func (t *Tracker) NoteEnd(ended *session.Session, deliveries uint64, err error) 
 
 	// A policy that is set later does not change the broker's running timer, so the timeout is read now.
 	keptFor := t.Guard.Verdict().DisconnectedTimeout()
-	if strings.Contains(err.Error(), "no heartbeat") { // the AMQP library keeps only the text of the socket's error
+	if isSilence(err) {
 		keptFor += silenceLag
 	}
 
@@ -73,7 +74,21 @@ func (t *Tracker) NoteEnd(ended *session.Session, deliveries uint64, err error) 
 		hadDelivery:  deliveries > 0,
 		hadUnsettled: ended.Unsettled() > 0,
 		keptFor:      keptFor,
+		hadNoOrder:   t.hasOneNode() && t.Guard.HasLivingCompany(),
 	}
+}
+
+// isSilence reports whether a connection has ended because its node no longer sent or took data. The AMQP library keeps
+// only the text of the socket's error, which is that of wire.HeartbeatConn.
+func isSilence(err error) bool {
+	text := err.Error()
+	return strings.Contains(text, "no heartbeat") || strings.Contains(text, "took no data")
+}
+
+// hasOneNode reports whether the queue is known to live on one node. That does not rule out a lost consumer, which may
+// have been connected to another node.
+func (t *Tracker) hasOneNode() bool {
+	return t.Keeper.Facts().Type == broker.TypeClassic || len(t.Guard.SourceMembers().Members) == 1
 }
 
 // Problem says until when the broker keeps the lost consumer's messages, or returns "".
@@ -95,9 +110,10 @@ func (t *Tracker) show(until time.Time) string {
 
 func (t *Tracker) hide() { t.problem.Store(nil) }
 
-// otherReplicaConsumes reports whether the store lists another replica with a consumer on the queue.
+// otherReplicaConsumes reports whether the store lists another replica with a consumer on the queue. A
+// predecessor that was killed stays listed for a while, and does not count.
 func (t *Tracker) otherReplicaConsumes() bool {
-	states, _ := t.Member.OtherStates() // none if the store does not answer
+	states := t.Member.ContemporaryStates() // none if the store does not answer
 	return slices.Contains(states, replicas.Consuming) || slices.Contains(states, replicas.Braked)
 }
 
@@ -107,4 +123,9 @@ func (t *Tracker) count(ctx context.Context, conn *broker.Connection) (ready, co
 	defer cancel()
 
 	return broker.CountQueueContext(ctx, conn, t.Cfg.Name)
+}
+
+// isUnanswered reports whether a count has failed for want of a leader or of time, so that a later one may succeed.
+func isUnanswered(countErr error) bool {
+	return broker.IsQueueDown(countErr) || errors.Is(countErr, context.DeadlineExceeded)
 }

@@ -40,6 +40,14 @@ func (b *Broker) SetMembers(name string, members Members) {
 	}
 }
 
+// FailCounts starts or stops answering the declarations of a queue as for a queue that is down. Nothing else changes.
+func (b *Broker) FailCounts(name string, on bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	b.queues[name].failsCounts = on
+}
+
 func (q *queue) hasLeader() bool { return q.members == nil || q.members.Leader != "" }
 
 // describeMembers adds the members to the management API's description of a queue.

@@ -37,6 +37,7 @@ type queue struct {
 	members        *Members // nil: a single one
 	awaitingLeader []func() // start the consumers that were asked for meanwhile
 	lost           []*lostConsumer
+	failsCounts    bool
 }
 
 // acknowledged is a message of the last moments.

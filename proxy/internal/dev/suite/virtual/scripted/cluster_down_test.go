@@ -1,6 +1,7 @@
 package scripted
 
 import (
+	"fmt"
 	"net"
 	"net/http"
 	"strings"
@@ -14,6 +15,8 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/fakebroker"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
+	"rabbitonce/proxy/internal/rabbit/policy"
+	"rabbitonce/proxy/internal/tools/retrynow"
 )
 
 const waitQueueOf30s = world.Queue + ".wait.30s"
@@ -231,5 +234,54 @@ func TestAnIdleReplicaOfOneNodeLooksForNoOther(t *testing.T) {
 
 		time.Sleep(10 * time.Minute)
 		w.Want("connections", connections.Load(), atStart)
+	})
+}
+
+func TestAFullQueueBehindOneAddressCausesNoReconnect(t *testing.T) {
+	world.Run(t, onCluster(1, "FORWARD_BRAKE_AFTER=0"), func(t *testing.T, w *world.World) {
+		serveNodes(w)
+		declareOnThreeNodes(w)
+		full := map[string]any{"max-length": int64(1), "overflow": "reject-publish"}
+		w.Broker.SetPolicy(fakebroker.Policy{Name: "full", Pattern: `^orders\.`, Definition: full})
+
+		w.Handle(world.Always(world.Reply{Status: http.StatusBadRequest}))
+		r := w.Start("first")
+		publishEachSecond(w, world.IDs("order", 60))
+
+		r.WantMetric("rabbitonce_dead_letter_publishing_up", 0)
+		w.WantLogged(0, "confirms no messages")
+	})
+}
+
+func TestRetryNowCallsAWaitQueueDown(t *testing.T) {
+	for name, takeDown := range map[string]func(*fakebroker.Broker){
+		"without a leader": func(b *fakebroker.Broker) { b.SetMembers(waitQueueOf30s, threeMembers("", "a")) },
+		"stopped":          func(b *fakebroker.Broker) { b.FailCounts(waitQueueOf30s, true) },
+	} {
+		world.RunCase(t, name, onCluster(1, withAPI), func(t *testing.T, w *world.World) {
+			serveNodes(w)
+			declareOnThreeNodes(w)
+			takeDown(w.Broker)
+
+			_, err := w.RetryNow(t.Context(), retrynow.Options{})
+			w.WantText("the error", fmt.Sprint(err), "nothing was changed", waitQueueOf30s)
+		})
+	}
+}
+
+func TestADeadLetterTargetThatIsDownIsNotCalledMissing(t *testing.T) {
+	world.Run(t, onCluster(1), func(t *testing.T, w *world.World) {
+		serveNodes(w)
+		w.Declare("stopped", nil)
+		w.Broker.FailCounts("stopped", true)
+
+		conn, err := broker.New(w.Config("probe")).Dial(t.Context(), "probe")
+		must.Succeed(t, err)
+		defer broker.Disconnect(conn)
+
+		for target, want := range map[string]policy.Answer{"stopped": policy.Unknown, "missing": policy.No} {
+			arguments := amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": target}
+			w.Want(target, policy.ProbeTarget(conn, broker.Declaration{Arguments: arguments}), want)
+		}
 	})
 }

@@ -1,8 +1,10 @@
 package scripted
 
 import (
+	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -231,4 +233,117 @@ func TestALostConnectionToASoundBrokerCausesNoWait(t *testing.T) {
 			w.WantLogged(0, waitIsOver)
 		})
 	}
+}
+
+// The consumer starts as soon as there is a leader, and only a count can show that this was too early.
+func TestOrderHoldsWhenCountsFailForAWhile(t *testing.T) {
+	for name, after := range map[string]time.Duration{"at the start": 0, "while the consumer is parked": 10 * time.Second} {
+		world.RunCase(t, name, onCluster(3, "ORDERING=queue", lostPrefetch), func(t *testing.T, w *world.World) {
+			nodes := serveNodes(w)
+			startOnFirstNode(w)
+			ids := beginBacklog(w, 10)
+
+			w.Broker.SetMembers(world.Queue, threeMembers("", "b", "c"))
+			killFirstNode(w, nodes)
+			time.Sleep(20 * time.Second)
+
+			w.Broker.FailCounts(world.Queue, after == 0)
+			w.Broker.SetMembers(world.Queue, threeMembers("b", "b", "c"))
+			time.AfterFunc(after, func() { w.Broker.FailCounts(world.Queue, true) })
+			time.AfterFunc(after+8*time.Second, func() { w.Broker.FailCounts(world.Queue, false) })
+
+			wantResumedInOrder(w, ids, "60s..76s")
+		})
+	}
+}
+
+func TestAKilledPredecessorDoesNotEndTheWait(t *testing.T) {
+	world.Run(t, onCluster(3, "ORDERING=queue", lostPrefetch), func(t *testing.T, w *world.World) {
+		nodes := serveNodes(w)
+		predecessor := w.Start("predecessor")
+		time.Sleep(5 * time.Second)
+		predecessor.Kill()
+		time.Sleep(time.Second)
+
+		startOnFirstNode(w)
+		ids := beginBacklog(w, 10)
+		killFirstNode(w, nodes)
+		wantResumedInOrder(w, ids, "60s..67s")
+	})
+}
+
+// startBesideAnotherProgram starts a replica on the first node, and after it a consumer that the store does not list.
+func startBesideAnotherProgram(w *world.World) *world.Replica {
+	r := startOnFirstNode(w)
+	w.Start("other", "DEDUP_PREFIX=other", "RABBITMQ_URL=amqp://guest:guest@"+nodeAddresses[1]+"/")
+	time.Sleep(30 * time.Second)
+	return r
+}
+
+func TestTheWaitIsLongerAfterANodeHasFallenSilent(t *testing.T) {
+	world.Run(t, onCluster(3, "ORDERING=queue"), func(t *testing.T, w *world.World) {
+		serveNodes(w)
+		r := startBesideAnotherProgram(w)
+
+		for _, leg := range w.Net.Legs(r.Name, nodeAddresses[0]) {
+			leg.Lose()
+		}
+		w.Await("the wait", func() bool { return r.Metric(`rabbitonce_queue_paused{why="lost-consumer"}`) == 1 })
+
+		time.Sleep(105 * time.Second)
+		w.WantLogged(0, waitIsOver)
+		time.Sleep(6 * time.Second)
+		w.WantLogged(1, waitIsOver)
+	})
+}
+
+func TestAnotherProgramOnOneNodeCausesNoWait(t *testing.T) {
+	for name, singleActive := range map[string]bool{"any consumer": false, "single active": true} {
+		options := onCluster(1, "ORDERING=queue", lostPrefetch, withAPI)
+		options.Arguments["x-single-active-consumer"] = singleActive
+
+		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {
+			serveNodes(w)
+			r := startBesideAnotherProgram(w)
+			beginBacklog(w, 30)
+
+			for _, leg := range w.Net.Legs(r.Name, nodeAddresses[0]) {
+				leg.Cut()
+			}
+			time.Sleep(time.Second) // for the request in flight
+
+			for range 10 {
+				r.WantState("consuming")
+				must.Omit(t, clusterNotices(r), keepsLost)
+				time.Sleep(time.Second)
+			}
+		})
+	}
+}
+
+func TestAHostThatAnswersIsNotDialedAgain(t *testing.T) {
+	world.Run(t, onCluster(3, lostPrefetch), func(t *testing.T, w *world.World) {
+		nodes := serveNodes(w)
+		r := startOnFirstNode(w)
+		time.Sleep(5 * time.Second)
+		beginBacklog(w, 10)
+
+		var connections atomic.Int32
+		w.Net.Serve(nodeAddresses[0], func(conn net.Conn) {
+			connections.Add(1)
+			nodes[0].Serve(conn)
+		})
+
+		viaNode(w, 1, func() {
+			for _, leg := range w.Net.Legs(r.Name, nodeAddresses[0]) {
+				leg.Cut()
+			}
+		})
+		time.Sleep(40 * time.Second)
+
+		const mostCounts = 2 // of the dead letters, which pick a host at random
+		if n := connections.Load(); n < 1 || n > 1+mostCounts {
+			t.Errorf("the old host got %d connections", n)
+		}
+	})
 }
