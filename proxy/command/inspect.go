@@ -167,6 +167,9 @@ func lastTryText(last status.RecentFailure, now time.Time) string {
 	if strings.HasPrefix(reason, status.DeadLetterPrefix+failure.ConflictSent) {
 		return "This replica sent another message with this ID " + ago + ", in observe mode. " + failure.ConflictSentAdvice
 	}
+	if strings.HasPrefix(reason, status.DeadLetterPrefix+failure.ConflictUnknown) {
+		return "This replica sent a conflict with this ID " + ago + ", in observe mode. " + failure.ConflictUnknownAdvice
+	}
 
 	isConflict := reason == status.DeadLetterPrefix+dedup.ReasonConflict.String()
 	if !isConflict {

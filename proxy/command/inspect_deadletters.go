@@ -108,8 +108,13 @@ func (c *deadLetterCall) nextStep(dead deadletters.Summary, records []inspect.Re
 	if dead.Reason == dedup.ReasonConflict.String() {
 		return "compare it with the first message that had this ID. " + failure.ConflictAdvice
 	}
-	if dead.Reason == failure.ConflictSent {
-		return "observe mode has sent it, although another message had this ID. " + failure.ConflictSentAdvice
+
+	const wasSent = "observe mode has sent it, although another message had this ID. "
+	switch dead.Reason {
+	case failure.ConflictSent:
+		return wasSent + failure.ConflictSentAdvice
+	case failure.ConflictUnknown:
+		return wasSent + failure.ConflictUnknownAdvice
 	}
 
 	for _, record := range records {

@@ -60,7 +60,7 @@ func (o *Options) match(dead republish.DeadLetter) letter.Match {
 	}
 
 	selector := o.Selector
-	if !o.Delete && !slices.Contains(o.Reasons, failure.ConflictSent) {
+	if !o.Delete && !slices.ContainsFunc(o.Reasons, failure.IsCopyReason) {
 		selector = selector.ForRetry()
 	}
 	return selector.Match(dead)

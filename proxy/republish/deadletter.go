@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/rabbit/firstkey"
@@ -66,6 +67,13 @@ func (l *DeadLetter) readOwnHeaders() {
 
 	if attempts, ok := l.Headers[HeaderPrefix+"attempts"].(int64); ok {
 		l.Attempts = attempts
+	}
+
+	// A conflict has a status only if observe mode has sent it. Version 0.4 publishes such a copy under the plain reason
+	// when it takes the copy over from a wait queue, and drops what was known of its work.
+	status, _ := l.Headers[HeaderPrefix+"status"].(int64)
+	if l.Reason == dedup.ReasonConflict.String() && status != 0 {
+		l.Reason = conflictUnknown
 	}
 }
 

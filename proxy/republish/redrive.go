@@ -8,13 +8,18 @@ import (
 	"rabbitonce/proxy/broker"
 )
 
+// conflictUnknown is the reason of a conflict that observe mode has sent, and whose work may have been done.
+const conflictUnknown = "conflict-unknown"
+
 // RedriveReasons lists the reasons that a redrive can filter by: those of rabbitonce, then those of the broker.
 func RedriveReasons() []string {
 	var reasons []string
 	for _, reason := range dedup.Reasons() {
 		reasons = append(reasons, reason.String())
 	}
-	return append(reasons, "conflict-sent", "broker-rejected", "broker-expired", "broker-maxlen", "broker-delivery-limit")
+
+	reasons = append(reasons, "conflict-sent", conflictUnknown)
+	return append(reasons, "broker-rejected", "broker-expired", "broker-maxlen", "broker-delivery-limit")
 }
 
 // Redriven returns the message to publish to the source queue. It is packed like a copy from a wait queue, so that the

@@ -44,10 +44,11 @@ export function hashKey({ fields, properties, content }) {
  */
 export function firstRoutingKey({ fields, properties }, queue) {
   const headers = properties.headers ?? {};
+  const [notedQueue, notedKey] = headers['x-rabbitonce-first-routing-key'] ?? [];
   const firstDeath = headers['x-death']?.findLast((death) => death.queue === queue);
 
   return (
-    headers['x-rabbitonce-first-routing-key'] ??
+    (notedQueue === queue ? notedKey : undefined) ??
     headers['x-rabbitonce-parked-routing-key'] ??
     firstDeath?.['routing-keys'][0] ??
     fields.routingKey

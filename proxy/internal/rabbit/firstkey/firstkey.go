@@ -11,13 +11,15 @@ import (
 	"rabbitonce/proxy/broker"
 )
 
-// Header holds the first key of a message that has left its queue and come back. It is "" for the default exchange.
+// Header holds the first key of a message that has left its queue and come back. Its value is a list of the queue's name
+// and the key, which is "" for the default exchange. The name is needed because a consumer may copy the header into a
+// message for another queue.
 const Header = "x-rabbitonce-first-routing-key"
 
 // Of returns the first key of a delivery, after Note. It is "" for the default exchange, whose key is only the queue's
 // name. rerouted means that the message may have been published with yet another key before.
 func Of(d *broker.Delivery) (key string, rerouted bool) {
-	key, noted := d.Headers[Header].(string)
+	_, key, noted := readHeader(d.Headers)
 	if !noted {
 		key = namedKey(d.Exchange, d.RoutingKey)
 	}
@@ -28,25 +30,44 @@ func Of(d *broker.Delivery) (key string, rerouted bool) {
 	return key, cameFromOtherQueue || wasDelayed || wasRepublished
 }
 
-// Note sets Header if a message has been in the queue before.
+// Note sets Header if a message has been in the queue before. It removes the Header of another queue.
 func Note(queue string, d *broker.Delivery) {
+	removeForeignHeader(queue, d.Headers)
+
 	if key, found := earlierKey(queue, d.Headers); found {
-		d.Headers[Header] = key
+		d.Headers[Header] = []any{queue, key}
 	}
 }
 
 // NoteIfChanged is like Note for a message that is about to lose its x-death. It adds no header if the present key is the
 // first.
 func NoteIfChanged(queue string, d *broker.Delivery) {
+	removeForeignHeader(queue, d.Headers)
+
 	key, found := earlierKey(queue, d.Headers)
 	if found && key != namedKey(d.Exchange, d.RoutingKey) {
-		d.Headers[Header] = key
+		d.Headers[Header] = []any{queue, key}
+	}
+}
+
+// readHeader returns the two parts of Header. ok is false if it is missing or has another form.
+func readHeader(headers broker.Table) (queue, key string, ok bool) {
+	parts, _ := headers[Header].([]any)
+	if len(parts) != 2 {
+		return "", "", false
+	}
+	return text(parts[0]), text(parts[1]), true
+}
+
+func removeForeignHeader(queue string, headers broker.Table) {
+	if notedQueue, _, _ := readHeader(headers); notedQueue != queue {
+		delete(headers, Header)
 	}
 }
 
 // earlierKey returns the key with which a message first reached the queue, if its headers show that it has left it.
 func earlierKey(queue string, headers broker.Table) (key string, found bool) {
-	if key, noted := headers[Header].(string); noted {
+	if _, key, noted := readHeader(headers); noted {
 		return key, true
 	}
 

@@ -45,6 +45,7 @@ type Failure struct {
 	Outcome forward.Outcome
 	Reason  dedup.Reason
 	Status  int
+	InDoubt bool // see ReasonName
 
 	// Scheduled means that the service has asked for the message at a later time, which is no sign of trouble.
 	Scheduled bool
@@ -68,11 +69,11 @@ func OfRequest(result forward.Result) Failure {
 func (f Failure) String() string {
 	switch f.Kind {
 	case Unsent:
-		return f.withStatus(ReasonName(f.Reason, f.Status))
+		return f.withStatus(ReasonName(f.Reason, f.Status, f.InDoubt))
 	case DeadLetter:
-		return DeadLetterPrefix + f.withStatus(ReasonName(f.Reason, f.Status))
+		return DeadLetterPrefix + f.withStatus(ReasonName(f.Reason, f.Status, f.InDoubt))
 	case UnpublishedDeadLetter:
-		return DeadLetterPrefix + f.withStatus(ReasonName(f.Reason, f.Status)) + UnpublishedSuffix
+		return DeadLetterPrefix + f.withStatus(ReasonName(f.Reason, f.Status, f.InDoubt)) + UnpublishedSuffix
 	case Busy:
 		return BusyText
 	case NotDue:

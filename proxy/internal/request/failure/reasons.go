@@ -14,6 +14,8 @@ var reasonTexts = map[string]string{
 	"missing-id": "DEDUP_ID_FROM found no ID. Correct that setting and retry, or send the message under a new ID.",
 	"conflict":   "Another message had this ID, with a different body, routing key or type. " + ConflictAdvice + ".",
 	ConflictSent: "This is a copy: observe mode has sent the message, although another had its ID. " + ConflictSentAdvice + ".",
+	ConflictUnknown: "This is a copy: observe mode has sent the message, although another had its ID. " +
+		ConflictUnknownAdvice + ".",
 
 	"broker-rejected":       "A consumer rejected the message, and the broker dead-lettered it.",
 	"broker-expired":        "The message expired in the broker.",

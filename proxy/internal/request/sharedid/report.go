@@ -1,9 +1,11 @@
 package sharedid
 
 import (
+	"slices"
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/config"
 )
 
@@ -51,7 +53,8 @@ func (r *Report) Effect() string {
 
 	switch r.Handling {
 	case Copied:
-		return sent + "The dead letters keep a copy of each, with the reason conflict-sent." + unseen
+		return sent + "The dead letters keep a copy of each, with the reason conflict-sent or conflict-unknown, " +
+			"except during an alarm of the broker." + unseen
 	case Sent:
 		return sent + "With DEADLETTER_MODE=reject, no copy is kept." + unseen
 	default:
@@ -66,11 +69,15 @@ func (r *Report) Remedy() string {
 		setting = "DEDUP_ID_FROM=" + r.Cure
 	}
 	text := "If they are different events, set " + setting + " and restart all replicas. "
+	if slices.Contains(id.ParseSources(r.Cure).Places(), id.PlaceRoutingKey) {
+		text += "A duplicate that has another routing key, or none, is then processed again. "
+	}
 
 	switch r.Handling {
 	case Copied:
 		text += "If your service stores keys, then run rabbitonce redrive QUEUE --reason conflict-sent to do the skipped work. " +
-			"If it stores none, or they are resends of one event, discard the copies: a retry would repeat the work."
+			"If it stores none, or they are resends of one event, discard the copies: a retry would repeat the work. " +
+			"The work of a copy with the reason conflict-unknown may have been done: check it in the service first."
 	case Sent:
 		text += "If your service stores keys, then publish the skipped events again."
 	case Rejected:

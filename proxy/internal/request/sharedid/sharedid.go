@@ -28,7 +28,7 @@ func KindThatCounts(e *id.Envelope, messageID id.ID) string {
 }
 
 // Cure returns a DEDUP_ID_FROM that tells a message from the one that has left this tag. It is "" if they are not known to
-// differ in kind.
+// differ in kind, or if no place is safe to add.
 func Cure(cfg *dedup.QueueConfig, e *id.Envelope, messageID id.ID, recorded id.KindTag) string {
 	if !id.KindOf(e).Differs(recorded, messageID) {
 		return ""
@@ -36,7 +36,7 @@ func Cure(cfg *dedup.QueueConfig, e *id.Envelope, messageID id.ID, recorded id.K
 
 	// The tag does not say which of its parts differs.
 	var places []string
-	if recorded.HasKey() {
+	if recorded.HasKey() && !hasNumberedKey(e) {
 		places = append(places, id.PlaceRoutingKey)
 	}
 	if recorded.HasType() {
@@ -46,19 +46,28 @@ func Cure(cfg *dedup.QueueConfig, e *id.Envelope, messageID id.ID, recorded id.K
 	return Extend(cfg, messageID, places...)
 }
 
-// Extend returns DEDUP_ID_FROM, with places added to the source that has found an ID.
+// hasNumberedKey reports whether the routing key has segments that its kind omits, such as the number of a shard. These
+// can differ between duplicates, which routing-key would then give different IDs.
+func hasNumberedKey(e *id.Envelope) bool {
+	keyOfKind, _, _ := strings.Cut(id.KindOf(e).String(), "\x00")
+	return keyOfKind != e.FirstRoutingKey
+}
+
+// Extend returns DEDUP_ID_FROM, with places added to the source that has found an ID. That source stays as the fallback
+// for messages that lack the places. The result is "" if there is no place to add.
 func Extend(cfg *dedup.QueueConfig, messageID id.ID, places ...string) string {
 	source := cfg.Place(messageID)
 	present := id.ParseSources(source).Places()
 	added := slices.DeleteFunc(slices.Clone(places), func(place string) bool { return slices.Contains(present, place) })
-
-	// hash must come first in its source, and stays as the fallback for messages that lack the places.
-	var replacement []string
-	if slices.Contains(present, id.SourceHash) {
-		replacement = []string{strings.Join(append([]string{source}, added...), "+"), source}
-	} else {
-		replacement = []string{strings.Join(append(added, source), "+")}
+	if len(added) == 0 {
+		return ""
 	}
+
+	extended := strings.Join(added, "+") + "+" + source
+	if slices.Contains(present, id.SourceHash) { // hash must come first in its source
+		extended = source + "+" + strings.Join(added, "+")
+	}
+	replacement := []string{extended, source}
 
 	sources := strings.Split(cfg.IDFrom.String(), ",")
 	index := slices.Index(sources, source)

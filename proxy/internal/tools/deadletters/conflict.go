@@ -24,6 +24,10 @@ func isConflict(dead republish.DeadLetter, stored recordLookup) bool {
 
 // explainConflict tells the operator what became of the other message with the same ID, and how to decide.
 func explainConflict(dead republish.DeadLetter, stored recordLookup) string {
+	if dead.Reason == failure.ConflictUnknown {
+		return "observe mode has sent it, although another message had this ID. " + failure.ConflictUnknownAdvice
+	}
+
 	var state string
 	switch {
 	case stored.hasState(dedup.StateDone):

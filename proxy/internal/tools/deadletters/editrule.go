@@ -5,6 +5,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/republish"
 )
@@ -116,6 +117,9 @@ func (q *Queue) checkEditable(dead republish.DeadLetter, stored recordLookup) er
 	recordedUnknown := stored.everUnknown() && !recordIsOfOtherMessage
 
 	switch {
+	case dead.Reason == failure.ConflictUnknown:
+		return nil // even its own record does not tell whether the work was done, so the edit asks the operator
+
 	case letter.WasConflict(dead) && !recordIsOwn:
 		return nil // no outcome of this message is unknown
 

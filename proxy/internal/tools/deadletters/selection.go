@@ -45,8 +45,8 @@ func (s *Selection) add(dead republish.DeadLetter) bool {
 	return true
 }
 
-// RetryWarning says that a retry can repeat work. It is "" if no dead letter has the reason unknown-outcome or
-// conflict-sent.
+// RetryWarning says that a retry can repeat work. It is "" if no dead letter has the reason unknown-outcome, or
+// is a copy that observe mode has sent.
 func (s *Selection) RetryWarning() string {
 	var causes []string
 	if s.unknownOutcomes > 0 {

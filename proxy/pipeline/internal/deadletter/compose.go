@@ -31,7 +31,7 @@ func Compose(
 	delete(headers, prefix+"left-out")
 	delete(headers, prefix+"status")
 
-	headers[prefix+"reason"] = failure.ReasonName(info.Reason, info.Status)
+	headers[prefix+"reason"] = failure.ReasonName(info.Reason, info.Status, info.InDoubt)
 	headers[prefix+"attempts"] = int64(info.Attempts)
 	headers[prefix+"queue"] = queue
 	headers[prefix+"first-seen"] = republish.FormatTime(info.FirstSeen)

@@ -1,23 +1,15 @@
 package delivery
 
 import (
-	"context"
-	"time"
-
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/request/sharedid"
 	"rabbitonce/proxy/pipeline/internal/message"
-	"rabbitonce/proxy/pipeline/internal/retry"
 	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
 // DEDUP_MODE=observe sends every message, also a conflict. A service that stores keys then answers with a success and
 // skips the work. Another key would make it repeat a resend, and withholding the message would harm a service that stores
-// none. So a conflict is sent with the used key, and a copy goes to the dead letters.
-
-// sentCopyGrace is how long a pause or shutdown waits for such a copy. Without it the delivery is requeued, and sent again.
-const sentCopyGrace = 10 * time.Second
+// none. So a conflict is sent with the used key, and a copy goes to the dead letters (sentcopy.go).
 
 // sendDespiteVerdict sends a message whose claim would not have led to a POST. It releases a granted claim, counts a
 // duplicate, and sends the message without a claim.
@@ -112,7 +104,7 @@ func (r *Recorder) copyIfSkipped(found dedup.Claim, status int) message.Next {
 	}
 
 	d.Completer.CountSuccess(m.Key)
-	return r.publishSentCopy(other, status)
+	return r.publishSentCopy(other, status, mayHaveDoneWork(m, found.Record))
 }
 
 // hasOnlyFailed reports whether every request of another message is known to have failed, given its record before and
@@ -123,24 +115,11 @@ func hasOnlyFailed(before, after dedup.Record) bool {
 	return hadFailed && !triedMeanwhile && !after.EverUnknown
 }
 
-// publishSentCopy puts a conflict that has succeeded among the dead letters. Its status marks it: see failure.ReasonName.
-func (r *Recorder) publishSentCopy(other dedup.Record, status int) message.Next {
-	a := r.attempt
-	m := a.Message
-
-	ctx, cancel := retry.ConfirmContext(a.DrainCtx, sentCopyGrace)
-	defer cancel()
-	stopWatching := context.AfterFunc(a.AbortCtx, cancel)
-	defer stopWatching()
-
-	next := a.deliverer.DeadLetters.Publish(ctx, m, message.DeadLetter{
-		Reason:   dedup.ReasonConflict,
-		Attempts: m.Unclaimed.Attempts,
-		Status:   status,
-		Problem:  "sent in observe mode, although " + describeConflict(m, other) + failure.ConflictSentAdvice,
-	})
-	if next.Kind == message.KindAck && next.Outcome == message.DeadLettered {
-		next.Outcome = message.Done // the dead letter is only a copy
-	}
-	return next
+// mayHaveDoneWork reports whether a request of a conflict may have been the one that a service with stored keys has
+// processed. found is the record before the latest request. The store knows nothing of requests without a claim, and the
+// work of a redelivery may have been done just before a crash.
+func mayHaveDoneWork(m *message.Message, found dedup.Record) bool {
+	otherWasDone := found.State == dedup.StateDone
+	hadUnknownOutcome := found.EverUnknown || m.InDoubt || m.Unclaimed.Unknown > 0
+	return !otherWasDone || hadUnknownOutcome || m.Redelivered
 }

@@ -20,13 +20,14 @@ type DeadLetter struct {
 	Response   []byte // the beginning of the last response
 	FirstSeen  time.Time
 	KeepRecord bool // the dead record must stay, as after an unknown outcome
+	InDoubt    bool // see failure.ReasonName
 
 	OutcomesKnown bool // see OutcomesKnownHeader; set when the dead letter is published
 }
 
 // Cause returns the reason as text, with the status of the last response if there was a response.
 func (l DeadLetter) Cause() string {
-	return failure.Failure{Kind: failure.Unsent, Reason: l.Reason, Status: l.Status}.String()
+	return failure.Failure{Kind: failure.Unsent, Reason: l.Reason, Status: l.Status, InDoubt: l.InDoubt}.String()
 }
 
 // PendingDeadLetterHeader holds the pending dead letter of a message after the broker has refused that dead letter. As a header,
@@ -52,6 +53,7 @@ type storedDeadLetter struct {
 	Response   []byte    `json:"response,omitempty"`
 	FirstSeen  time.Time `json:"first_seen"`
 	KeepRecord bool      `json:"keep_record,omitempty"`
+	InDoubt    bool      `json:"in_doubt,omitempty"`
 }
 
 // SetPendingDeadLetter stores a dead letter that the broker has refused in the message's headers. It never replaces an
@@ -73,6 +75,7 @@ func (m *Message) SetPendingDeadLetter(deadLetter DeadLetter) (firstRefused time
 		Response:         deadLetter.Response,
 		FirstSeen:        deadLetter.FirstSeen,
 		KeepRecord:       deadLetter.KeepRecord,
+		InDoubt:          deadLetter.InDoubt,
 	})
 	if err != nil {
 		return now // encoding fails only for an out-of-range time, which must come from a forged header
@@ -102,6 +105,7 @@ func (m *Message) PendingDeadLetter() *DeadLetter {
 		Response:   stored.Response,
 		FirstSeen:  stored.FirstSeen,
 		KeepRecord: stored.KeepRecord,
+		InDoubt:    stored.InDoubt,
 	}
 }
 

@@ -67,6 +67,7 @@ func (s *Service) NewRequest(m *message.Message, attempt int, outcomeUnknown boo
 	var headers map[string]any
 	if len(m.Headers) > 0 {
 		headers = republish.PlainHeaders(m.Headers)
+		delete(headers, firstkey.Header) // a handler might copy it into its own messages
 	}
 
 	firstKey, _ := firstkey.Of(m.Delivery)

@@ -19,6 +19,9 @@ import (
 // kept in memory because reading the queue would count as deliveries, and scanning Redis would slow claims.
 const maxRecentFailures = 100
 
+// conflictSuffix ends the key of a conflict's entry, which the success of the other message with its ID must not remove.
+const conflictSuffix = " conflict"
+
 // Failures keeps the latest failure of each record key. It is safe for concurrent use.
 type Failures struct {
 	unlisted atomic.Int64 // failures of messages without an ID
@@ -37,7 +40,7 @@ func (f *Failures) Add(m *message.Message, attempts int, why failure.Failure, re
 		return
 	}
 	if why.Reason == dedup.ReasonConflict {
-		key += " conflict" // the success of the other message with this ID must not remove the entry
+		key += conflictSuffix
 	}
 
 	entry := status.RecentFailure{
@@ -59,7 +62,7 @@ func (f *Failures) Add(m *message.Message, attempts int, why failure.Failure, re
 
 // AddDeadLetter lists a message that is not retried. kind says whether its dead letter has been published yet.
 func (f *Failures) AddDeadLetter(m *message.Message, dead message.DeadLetter, kind failure.Kind) {
-	why := failure.Failure{Kind: kind, Reason: dead.Reason, Status: dead.Status}
+	why := failure.Failure{Kind: kind, Reason: dead.Reason, Status: dead.Status, InDoubt: dead.InDoubt}
 	f.Add(m, dead.Attempts, why, dead.Response, 0)
 }
 

@@ -37,6 +37,16 @@ func (t *Telemetry) Conflict(m *message.Message, other dedup.Record) {
 	}
 }
 
+// SentWithoutCopy reports a conflict that observe mode has sent, and acks although the broker has not confirmed its copy.
+func (t *Telemetry) SentWithoutCopy(m *message.Message) {
+	t.Failures.Forget(m.Key + conflictSuffix)
+
+	t.log.Error("a conflict was sent, but the broker did not confirm its copy: acking it",
+		"id", m.LogID(), m.Event.LogFields(),
+		"hint", "a service that stores keys may have skipped it. If its work is missing, and it is not among the dead letters, "+
+			"correct DEDUP_ID_FROM and publish it again")
+}
+
 // SharedIDs describes the conflicts so far. It returns nil if there were none.
 func (t *Telemetry) SharedIDs() *sharedid.Report {
 	t.sharedIDs.mu.Lock()

@@ -210,7 +210,7 @@ func (t *Telemetry) CountDuplicateOnce(m *message.Message, kind Duplicate) (coun
 
 // DeadLettered counts, lists and logs a dead letter that the broker has accepted, and marks its span as failed.
 func (t *Telemetry) DeadLettered(m *message.Message, dead message.DeadLetter, deadLetterQueue string) {
-	reason := failure.ReasonName(dead.Reason, dead.Status)
+	reason := failure.ReasonName(dead.Reason, dead.Status, dead.InDoubt)
 	// A dead record that a newer version wrote can have a reason for which this version has no counter.
 	if counter := t.metrics.deadLetters[dead.Reason]; counter != nil {
 		counter.Inc()

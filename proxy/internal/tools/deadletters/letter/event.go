@@ -20,7 +20,7 @@ func EventKey(dead republish.DeadLetter) string {
 }
 
 // IsSentCopy reports whether a dead letter is only the copy of a conflict that observe mode has sent.
-func IsSentCopy(dead republish.DeadLetter) bool { return dead.Reason == failure.ConflictSent }
+func IsSentCopy(dead republish.DeadLetter) bool { return failure.IsCopyReason(dead.Reason) }
 
 // WasConflict reports whether a replica has found that another message had used the dead letter's ID.
 func WasConflict(dead republish.DeadLetter) bool {

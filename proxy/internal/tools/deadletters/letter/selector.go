@@ -30,16 +30,17 @@ type Selector struct {
 // ForRetry returns s without the copies of messages that observe mode has sent, unless s asks for them by reason, group or
 // name. Retrying those would repeat the work of a service that stores no keys.
 func (s Selector) ForRetry() Selector {
-	asksForCopies := slices.Contains(s.Reasons, failure.ConflictSent) || len(s.Groups) > 0 || s.Names != nil
+	asksForCopies := slices.ContainsFunc(s.Reasons, failure.IsCopyReason) || len(s.Groups) > 0 || s.Names != nil
 	s.omitsSentCopies = !asksForCopies
 	return s
 }
 
 // SentCopiesNotice tells the operator that count dead letters were a SentCopy.
 func SentCopiesNotice(count int) string {
-	return fmt.Sprintf("left out: %d dead letter(s) with the reason %[2]s, which observe mode has already sent. "+
-		"Only if your service stores keys, and has therefore skipped them, correct DEDUP_ID_FROM and "+
-		"select them by that reason or their group", count, failure.ConflictSent)
+	return fmt.Sprintf("left out: %d dead letter(s) with the reason %[2]s or %[3]s, which observe mode has already sent. "+
+		"Only if your service stores keys, correct DEDUP_ID_FROM and select those with %[2]s by that reason or their group. "+
+		"The work of those with %[3]s may have been done: check each in the service first",
+		count, failure.ConflictSent, failure.ConflictUnknown)
 }
 
 // IsZero reports whether s has no condition.

@@ -3,6 +3,7 @@ package scripted
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
+	"rabbitonce/proxy/internal/rabbit/firstkey"
 )
 
 func TestAnotherEventUnderAUsedIDIsKept(t *testing.T) {
@@ -33,7 +35,7 @@ func TestAnotherEventUnderAUsedIDIsKept(t *testing.T) {
 
 		s.WantLogged(1, sharedIDWarning, "level=WARN", "routing_key=order.shipped", "same_body=true")
 		s.WantLogged(50, "dead letter", "routing_key=order.shipped")
-		s.WantText("the log", fmt.Sprint(s.Logged(sharedIDWarning)), idFromEvent+" and")
+		s.WantText("the log", fmt.Sprint(s.Logged(sharedIDWarning)), idFromEvent+",json:/orderId and", "is then processed again")
 		s.WantText("the page", statusPageOf(r), "messages share an ID", "routing-key+json:/orderId")
 		s.WantText("check", s.Command("check").Stdout, sharedIDWarning, idFromEvent, "rabbitonce redrive orders --reason conflict")
 
@@ -87,7 +89,7 @@ func TestAnotherEventUnderAUsedIDIsKept(t *testing.T) {
 		}
 
 		s.WantFinished("conflict")
-		s.Want("the cure", r.Status().Queues[0].SharedIDs.Cure, "header:__TypeId__+json:/orderId")
+		s.Want("the cure", r.Status().Queues[0].SharedIDs.Cure, "header:__TypeId__+json:/orderId,json:/orderId")
 	})
 
 	runTopicShop(t, "after an operator's done", []string{idFromOrder, "FORWARD_ON_UNKNOWN=deadletter"}, func(s *topicShop) {
@@ -121,6 +123,63 @@ func TestAnotherEventUnderAUsedIDIsKept(t *testing.T) {
 
 		time.Sleep(time.Minute)
 		s.WantFinished("conflict")
+	})
+}
+
+func TestTheSuggestedIDKeepsOtherMessagesFlowing(t *testing.T) {
+	typed := func(order, typeName string) amqp.Publishing {
+		m := orderEvent(order, "")
+		m.Type = typeName
+		return m
+	}
+
+	runTopicShop(t, "shards and messages without a type", []string{idFromOrder}, func(s *topicShop) {
+		r := s.Start("first")
+		s.send("order.3", typed("A-1", "Paid"), typed("A-1", "Shipped"))
+		s.awaitDeadLetters()
+		cure := "DEDUP_ID_FROM=" + r.Status().Queues[0].SharedIDs.Cure
+
+		r.Stop()
+		s.Start("second", cure)
+		s.run(cure, "redrive orders --reason conflict")
+		s.send("order.3", typed("A-2", "Paid"))
+		s.send("order.7", typed("A-2", "Paid")) // a duplicate
+		s.send("order.3", orderEvent("A-3", ""))
+
+		s.WantRequests("A-1 #1 204", "Shipped+A-1 #1 204", "Paid+A-2 #1 204", "A-3 #1 204")
+		s.WantFinished()
+	})
+
+	runTopicShop(t, "only a key with a number differs", []string{idFromOrder}, func(s *topicShop) {
+		r := s.Start("first")
+		s.send("order.paid.3", orderEvent("A-1", ""))
+		s.send("order.shipped.3", orderEvent("A-1", ""))
+		s.awaitDeadLetters()
+
+		s.WantText("the page", statusPageOf(r), "to what names one event")
+	})
+}
+
+func TestTheFirstRoutingKeyStaysWithItsMessage(t *testing.T) {
+	runTopicShop(t, "a header copied from another queue", nil, func(s *topicShop) {
+		s.Start("first")
+		for i, noted := range []any{[]any{"payments", "order.paid"}, "order.paid"} {
+			followUp := orderEvent(fmt.Sprint("A-", i), "")
+			followUp.MessageId = fmt.Sprint("invoice-", i)
+			followUp.Headers = amqp.Table{firstkey.Header: noted}
+			s.send("invoice.created", followUp)
+		}
+
+		s.wantBooks("invoice.created A-0", "invoice.created A-1")
+	})
+
+	runTopicShop(t, "the handler does not get the header", []string{idFromOrder}, func(s *topicShop) {
+		s.sendThroughLoop("order.paid", orderEvent("A-1", ""))
+		s.Start("first")
+		time.Sleep(time.Second)
+
+		s.wantBooks("order.paid A-1")
+		must.Omit(s.t, strings.ToLower(fmt.Sprint(s.Requests()[0].Header)), firstkey.Header)
 	})
 }
 

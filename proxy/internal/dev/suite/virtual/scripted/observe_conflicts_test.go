@@ -1,8 +1,13 @@
 package scripted
 
 import (
+	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
@@ -148,6 +153,138 @@ func TestObserveModeKeepsWhatAnInboxSkips(t *testing.T) {
 		s.Want("requests", len(s.Requests()), 5)
 		s.WantFinished()
 		s.WantLogged(0, sharedIDWarning)
+	})
+}
+
+func TestACopyWhoseWorkMayBeDoneStaysOutOfTheRemedy(t *testing.T) {
+	settings := []string{idFromOrder, observeMode, "RETRY_BACKOFF=10s"}
+
+	// loseFirstAnswer does the work of the first request with a routing key, and drops the connection.
+	loseFirstAnswer := func(s *topicShop, key string, others func(world.Request) world.Reply) {
+		var lost atomic.Bool
+		s.Handle(func(r world.Request) world.Reply {
+			if r.Header.Get("RabbitMQ-Routing-Key") != key || lost.Swap(true) {
+				return others(r)
+			}
+			s.work(r)
+			return world.Reply{Drop: true}
+		})
+	}
+	followRemedies := func(s *topicShop, r *world.Replica) {
+		const doubt = "may have been done"
+		s.WantText("check", s.Command("check").Stdout, "conflict-unknown")
+		s.WantText("inspect", strings.Join(strings.Fields(s.Command("inspect", "orders", "A-1").Stdout), " "), doubt)
+
+		r.Stop()
+		s.Start("corrected", idFromEvent)
+		s.run(idFromEvent, "redrive orders --reason conflict,conflict-sent")
+		for _, line := range []string{"redrive orders", "dead-letters retry orders --all"} {
+			must.Contain(s.t, s.run(idFromEvent, line), doubt)
+		}
+	}
+
+	runTopicShop(t, "the first has an unknown outcome", settings, func(s *topicShop) {
+		r := s.Start("first")
+		loseFirstAnswer(s, "order.placed", s.work)
+		s.send("order.placed", orderEvent("A-1", ""))
+		s.send("order.paid", orderEvent("A-1", "by card"))
+		time.Sleep(5 * time.Minute)
+
+		followRemedies(s, r)
+		s.wantBooks("order.placed A-1")
+		s.WantFinished("conflict-unknown", "conflict-unknown")
+
+		s.run(idFromEvent, "dead-letters retry orders --reason conflict-unknown --routing-key order.paid")
+		s.wantBooks("order.placed A-1", "order.paid A-1")
+	})
+
+	runTopicShop(t, "the second has an unknown outcome", settings, func(s *topicShop) {
+		r := s.Start("first")
+		var failed atomic.Bool
+		loseFirstAnswer(s, "order.paid", func(r world.Request) world.Reply {
+			if !failed.Swap(true) {
+				return world.Reply{Status: 500}
+			}
+			return s.work(r)
+		})
+		s.send("order.placed", orderEvent("A-1", ""))
+		time.Sleep(5 * time.Second) // so that the retry of placed comes first
+		s.send("order.paid", orderEvent("A-1", "by card"))
+		time.Sleep(5 * time.Minute)
+
+		followRemedies(s, r)
+		s.wantBooks("order.paid A-1")
+		s.WantFinished("conflict-unknown")
+	})
+
+	runTopicShop(t, "a redelivery, whose copy waits for room", settings, func(s *topicShop) {
+		makeRoom := blockDeadLetterQueue(s.World)
+		r := s.Start("first")
+		s.send("order.placed", orderEvent("A-1", ""))
+		r.Stop()
+
+		s.send("order.paid", orderEvent("A-1", ""))
+		channel, hangUp := dialAsAnotherClient(s.t, s.World)
+		_, _, err := channel.Get(world.Queue, false)
+		must.Succeed(s.t, err)
+		hangUp()
+
+		s.Start("second")
+		time.Sleep(30 * time.Minute)
+		makeRoom()
+		time.Sleep(time.Hour)
+		s.WantFinished("conflict-unknown")
+	})
+
+	runTopicShop(t, "a copy that an older replica has published", settings, func(s *topicShop) {
+		s.Declare(world.DeadLetterQueue, nil)
+		s.Start("first", idFromEvent)
+		sent := orderEvent("A-1", "")
+		sent.Headers = amqp.Table{
+			"x-rabbitonce-queue": world.Queue, "x-rabbitonce-exchange": "shop", "x-rabbitonce-routing-key": "order.paid",
+			"x-rabbitonce-reason": "conflict", "x-rabbitonce-status": int64(204),
+		}
+		s.PublishTo(world.DeadLetterQueue, sent)
+		time.Sleep(time.Second)
+
+		s.run(idFromEvent, "redrive orders --reason conflict")
+		must.Contain(s.t, s.run(idFromEvent, "redrive orders"), "left out: 1 dead letter(s)")
+		s.wantBooks()
+	})
+}
+
+func TestACopyNeitherStopsTheQueueNorRepeatsARequest(t *testing.T) {
+	const noCopy = "a conflict was sent, but the broker did not confirm its copy: acking it"
+	settings := []string{idFromOrder, observeMode}
+
+	runTopicShop(t, "an alarm", settings, func(s *topicShop) {
+		const conflicts = 300
+		s.send("order.placed", orderEvent("A-1", ""))
+		s.send("order.paid", slices.Repeat([]amqp.Publishing{orderEvent("A-1", "")}, conflicts)...)
+		s.send("order.placed", orderEvent("A-2", ""))
+
+		s.Broker.SetAlarm(true)
+		s.Start("first")
+		time.Sleep(30 * time.Second)
+
+		s.wantBooks("order.placed A-1", "order.placed A-2")
+		s.Want("requests", len(s.Requests()), conflicts+2)
+		s.WantLogged(conflicts, noCopy, "level=ERROR", "id=A-1", "routing_key=order.paid")
+		s.WantSettled()
+		s.Broker.SetAlarm(false)
+	})
+
+	runTopicShop(t, "a restart while the dead-letter queue is full", settings, func(s *topicShop) {
+		blockDeadLetterQueue(s.World)
+		r := s.Start("first")
+		s.send("order.placed", orderEvent("A-1", ""))
+		s.send("order.paid", orderEvent("A-1", ""))
+		r.Stop()
+
+		s.Start("second")
+		time.Sleep(time.Minute)
+		s.Want("requests", len(s.Requests()), 2)
+		s.WantLogged(1, noCopy)
 	})
 }
 
