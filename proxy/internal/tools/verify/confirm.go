@@ -13,14 +13,25 @@ func (r *run) confirm(ctx context.Context, attempt func(context.Context) error) 
 	if !found || !first.needsConfirmation() || r.report.has(levelFail) {
 		return err
 	}
+	return confirmFinding(ctx, attempt, first)
+}
 
-	err = attempt(ctx)
-	_, foundAgain := errors.AsType[*finding](err)
+// confirmFinding keeps a finding if another attempt has one of the same level.
+func confirmFinding(ctx context.Context, attempt func(context.Context) error, first *finding) error {
+	err := attempt(ctx)
+	second, foundAgain := errors.AsType[*finding](err)
+	isWorse := foundAgain && second.level > first.level
 
 	switch {
 	case errors.Is(err, errEffectRevised):
 		return err
-	case foundAgain, errors.Is(err, errStopped), errors.Is(err, errServiceDown): // a flaw can leave a service broken
+	case isWorse && second.needsConfirmation(): // a flaw after a question has shown only once
+		return confirmFinding(ctx, attempt, second)
+	case isWorse:
+		return second
+	case foundAgain && second.level == first.level:
+		return first
+	case errors.Is(err, errStopped), errors.Is(err, errServiceDown): // a flaw can leave a service broken
 		return first
 	default:
 		return question(seenOnce, first.did, first.saw+". A second attempt with new messages did not show that")

@@ -13,6 +13,9 @@ import (
 
 const remedyShareRow = "if real messages can share a balance or a stock, let all messages of --body use the same one"
 
+// errMessageRefused means that the handler does not take a message whose row verify has changed.
+var errMessageRefused = errors.New("the message failed after verify had added 1")
+
 func (r *run) tryNeighbours(ctx context.Context) error {
 	race := &race{run: r}
 	if err := r.atEach(ctx, r.points, race.neighbour, testdb.Continue); err != nil {
@@ -86,10 +89,14 @@ func (r *run) playNeighbour(ctx context.Context, table *testdb.Table, columns []
 	var totals []string
 	for _, column := range columns {
 		lost, err := r.addBeside(ctx, table, []string{column}, false)
-		if err != nil {
+
+		switch {
+		case errors.Is(err, testdb.ErrChangeRefused), errors.Is(err, errMessageRefused): // as for an invoice paid in full
+			r.report.addLine(levelInfo, "neighbours",
+				fmt.Sprintf("%s is not tested, because %v", table.ColumnName(column), err))
+		case err != nil:
 			return untested(err)
-		}
-		if lost == "" {
+		case lost == "":
 			totals = append(totals, column)
 		}
 	}
@@ -148,7 +155,7 @@ func (r *run) addBeside(ctx context.Context, table *testdb.Table, columns []stri
 		return "", err
 	}
 	if !m.succeeded() {
-		return "", fmt.Errorf("after verify had added 1 to it, the message got %s", r.service.describe(m.result))
+		return "", fmt.Errorf("%w: it got %s", errMessageRefused, r.service.describe(m.result))
 	}
 	return r.awaitSums(ctx, sums, before, rows.Len())
 }

@@ -85,7 +85,8 @@ func (r *run) excludeOtherWriters(ctx context.Context) error {
 	return revised
 }
 
-// excludeColumns leaves a question open only if the work was counted in these columns.
+// excludeColumns leaves a question open, because the writer may be the handler's own background task. The exception is
+// dates in which the work was not counted, such as a relay's sent_at.
 func (r *run) excludeColumns(table *testdb.Table, columns []string) {
 	if len(columns) == 0 { // rows have swapped their values
 		r.excludeTable(table)
@@ -93,7 +94,9 @@ func (r *run) excludeColumns(table *testdb.Table, columns []string) {
 	}
 
 	var names []string
+	onlyDates := true
 	for _, column := range columns {
+		onlyDates = onlyDates && table.HasDate(column)
 		table.IgnoreColumn(column)
 		names = append(names, table.ColumnName(column))
 	}
@@ -104,11 +107,12 @@ func (r *run) excludeColumns(table *testdb.Table, columns []string) {
 	})
 
 	severity := levelInfo
-	if len(r.effect) < measures {
+	if !onlyDates || len(r.effect) < measures {
 		severity = levelOpen
 	}
 	r.report.addLine(severity, "writers", fmt.Sprintf("another writer, such as a relay or a job, changes %s, so "+
-		"that is not tested: stop it during the run, or add --ignore %[1]s", strings.Join(names, ",")))
+		"that is not tested: stop it during the run, or add --ignore %[1]s. If it is the handler's own background "+
+		"task, move that write into the handler's transaction", strings.Join(names, ",")))
 }
 
 func (r *run) excludeTable(table *testdb.Table) {

@@ -2,12 +2,15 @@ package testdb
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"rabbitonce/dedup/database"
 )
 
 // RowSet is rows of one table, as they were at one moment. Its comparisons leave out ignored columns.
@@ -78,7 +81,10 @@ func (s RowSet) ChangedColumns(later RowSet) (names []string) {
 
 // updateTimeName matches the usual names of a column that says when its row was last written.
 var updateTimeName = regexp.MustCompile(
-	`(?i)(updated|modified|changed)_?(at|on|time|date|ts)?(_?utc)?$|(update|modify|modification)_?(time|date)$|^mtime$`)
+	`(?i)(updated|modified|changed)_?(at|on|time|date|ts)(_?utc)?$|(update|modify|modification)_?(time|date)$|^mtime$`)
+
+// updateDateName matches further such names. They count only for a date, because fields_changed may be a list.
+var updateDateName = regexp.MustCompile(`(?i)(updated|modified|changed)(_?utc)?$`)
 
 // IsUpdateTime reports whether a column of these rows only follows the clock: by its name, or because it is a date
 // that has moved by no more than the elapsed time in the later rows.
@@ -86,10 +92,11 @@ func (s RowSet) IsUpdateTime(name string, later RowSet, elapsed time.Duration) b
 	const rounding = 2 // seconds
 
 	index := s.table.columnIndex(name)
-	if updateTimeName.MatchString(name) {
+	isDate := s.table.columns[index].date
+	if updateTimeName.MatchString(name) || isDate && updateDateName.MatchString(name) {
 		return true
 	}
-	if !s.table.columns[index].date || s.Len() != later.Len() {
+	if !isDate || s.Len() != later.Len() {
 		return false
 	}
 
@@ -149,6 +156,9 @@ func (s RowSet) joinCells(r row, wanted func(column) bool) string {
 	return text.String()
 }
 
+// ErrChangeRefused means that a table does not take a change, as with a check or a generated column.
+var ErrChangeRefused = errors.New("the database refused to add 1")
+
 // AddOne adds 1 to columns of some rows, in a transaction that commits once beforeCommit has returned nil.
 func (db *DB) AddOne(ctx context.Context, set RowSet, columns []string, beforeCommit func() error) error {
 	var assignments, hashes []string
@@ -171,8 +181,18 @@ func (db *DB) AddOne(ctx context.Context, set RowSet, columns []string, beforeCo
 
 	return conn.Transaction(ctx, "READ COMMITTED", func() error {
 		if _, err := conn.Query(ctx, update); err != nil {
-			return withRemedy(err, "verify could not update the rows of --setup")
+			return explainFailedUpdate(err)
 		}
 		return beforeCommit()
 	})
+}
+
+// explainFailedUpdate tells a refused change from a missing right or a lost connection. MariaDB and MySQL give
+// generated columns and checks no SQLSTATE of their own, so any other error from the server counts as a refusal.
+func explainFailedUpdate(err error) error {
+	dbErr, ok := errors.AsType[*database.Error](err)
+	if ok && dbErr.Code != "" && dbErr.Kind != database.Denied {
+		return fmt.Errorf("%w: %s", ErrChangeRefused, dbErr.Cause)
+	}
+	return withRemedy(err, "verify could not update the rows of --setup")
 }

@@ -44,6 +44,9 @@ func TestUpdateTimes(t *testing.T) {
 		"goes back":           {column{name: "period_end", date: true}, "1000", "999", false},
 		"a counter":           {column{name: "updated_count"}, "1", "2", false},
 		"a text, by its name": {column{name: "updatedAt"}, "17", "-4", true},
+		"a date, by its name": {column{name: "last_modified", date: true}, "1000", "999", true},
+		"a list of changes":   {column{name: "fields_changed"}, "17", "-4", false},
+		"a list of items":     {column{name: "items_exchanged"}, "17", "-4", false},
 	} {
 		table := &Table{columns: []column{c.column}}
 		got := rowSet(table, c.before).IsUpdateTime(c.column.name, rowSet(table, c.after), 10*time.Second)

@@ -36,6 +36,9 @@ func (t *Table) ColumnName(name string) string { return t.String() + "." + answe
 // HasNumber reports whether one of the table's columns is numeric.
 func (t *Table) HasNumber(name string) bool { return t.columns[t.columnIndex(name)].number }
 
+// HasDate reports whether one of the table's columns is a date, with or without a time of day.
+func (t *Table) HasDate(name string) bool { return t.columns[t.columnIndex(name)].date }
+
 // IgnoreColumn leaves a column out of all measures. It reports whether the table has that column.
 func (t *Table) IgnoreColumn(name string) bool {
 	index := t.columnIndex(name)

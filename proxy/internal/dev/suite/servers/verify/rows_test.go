@@ -41,6 +41,24 @@ func TestNeighboursThatShareNoRow(t *testing.T) {
 		})
 	}
 
+	all.on(testkit.MariaDB, "an invoice that is paid in full", func(s *shop) {
+		setup := s.serveWallets(func(o *order) step {
+			return statement("UPDATE wallets SET cents = cents + 250 WHERE id = %d", o.Number)
+		})
+		s.exec("ALTER TABLE wallets ADD CHECK (cents <= 350)")
+
+		output := s.verify(passed, only("neighbours"), setup, "--wait=1s")
+		must.Contain(s, output, "info  neighbours    wallets.cents is not tested", "it got 500")
+	})
+
+	all.onBoth("a generated column hides no lost update", func(s *shop) {
+		setup := s.serveWallets(savesWallet("", false))
+		s.exec("ALTER TABLE wallets ADD points int GENERATED ALWAYS AS (cents * 2) STORED")
+
+		output := s.verify(incomplete, only("neighbours"), setup)
+		must.Contain(s, output, "info  neighbours    wallets.points is not tested", "added 1 to wallets.cents")
+	})
+
 	all.onBoth("only inserts", func(s *shop) {
 		s.work = "orders"
 		s.serve(func(o *order) int { return status(o.transaction(o.insertKey, o.insertOrder)) })

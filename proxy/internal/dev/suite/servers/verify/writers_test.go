@@ -93,6 +93,18 @@ func TestAnotherWriterIsNotTheHandler(t *testing.T) {
 		must.Omit(s, s.verify(passed, only("statement")), "answers before")
 	})
 
+	all.on(testkit.MariaDB, "a late write may be the handler's own", func(s *shop) {
+		setup := s.serveWallets(func(o *order) step {
+			if s.requests.Load() == samples+1 { // only now do the samples' background tasks run
+				_ = statement("UPDATE wallets SET cents = cents + 100 WHERE id <> %d", o.Number)(s.pool)
+			}
+			return statement("UPDATE wallets SET last_credit = 100 WHERE id = %d", o.Number)
+		})
+
+		output := s.verify(incomplete, only("repeat"), setup)
+		must.Contain(s, output, "open  writers", "wallets.cents", "the handler's own background task")
+	})
+
 	all.onBoth("a stray request", func(s *shop) {
 		s.serve(withStrayRequest())
 		s.reports(incomplete, "seen-once", only("statement"))
