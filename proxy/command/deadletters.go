@@ -173,7 +173,9 @@ func (c *deadLetterCall) printProgress(progress deadletters.Progress) {
 }
 
 // printNote prints one line to standard error, with control characters escaped.
-func (c *deadLetterCall) printNote(text string) { _, _ = fmt.Fprintln(c.stderr, answer.Escape(text)) }
+func (c *deadLetterCall) printNote(text string) {
+	_, _ = fmt.Fprintln(c.stderr, answer.Escape(c.pasteable(text)))
+}
 
 // printReturnWarning warns if the broker may drop a message that is sent back to its queue and fails again.
 func (c *deadLetterCall) printReturnWarning(ctx context.Context) {

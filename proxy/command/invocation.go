@@ -83,6 +83,19 @@ func (c *invocation) pasteable(text string) string {
 	return remedy.WithEnvFile(text, c.reusableEnvFile())
 }
 
+// pasteableWriter applies [invocation.pasteable] to each write, which must consist of whole lines.
+type pasteableWriter struct {
+	out  io.Writer
+	call *invocation
+}
+
+func (w pasteableWriter) Write(lines []byte) (int, error) {
+	if _, err := io.WriteString(w.out, w.call.pasteable(string(lines))); err != nil {
+		return 0, err
+	}
+	return len(lines), nil
+}
+
 // reusableEnvFile returns the path of --env-file, or "" if there is none that can be read again, as with a pipe.
 func (c *invocation) reusableEnvFile() string {
 	info, err := os.Stat(c.envFile)

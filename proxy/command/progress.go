@@ -48,9 +48,10 @@ func (c *invocation) showProgress(text string) {
 }
 
 // notesWithProgress is standard error for package redrive.
-type notesWithProgress struct {
-	io.Writer
-	call *invocation
+type notesWithProgress struct{ call *invocation }
+
+func (n notesWithProgress) Write(line []byte) (int, error) {
+	return pasteableWriter{out: n.call.stderr, call: n.call}.Write(line)
 }
 
 func (n notesWithProgress) ReportProgress(text string) { n.call.reportProgress(text) }

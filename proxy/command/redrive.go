@@ -71,8 +71,12 @@ func redriveQueue(ctx context.Context, c *invocation, options *redrive.Options) 
 	defer stop()
 	c.host.SurviveClosedOutput() // the run must end cleanly even if its output is closed, as by "| head"
 
-	output := &redrive.Output{Out: c, Notes: notesWithProgress{Writer: c.stderr, call: c}, JSON: c.json}
+	output := &redrive.Output{Out: c, Notes: notesWithProgress{call: c}, JSON: c.json}
 	runErr := redriver.Run(ctx, cfg, output)
+
+	if !c.json { // the summary suggests commands, whereas the list of a dry run quotes the service
+		output.Out = pasteableWriter{out: c, call: c}
+	}
 	printErr := output.Summary(&redriver.Report)
 	return errors.Join(runErr, printErr)
 }

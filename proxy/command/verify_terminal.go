@@ -2,13 +2,17 @@ package command
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"rabbitonce/proxy/internal/tools/terminal"
 )
 
+// verifySubjectColumns is the width of the longest name of a trial.
+const verifySubjectColumns = 12
+
 // verifyScreen lays the plain output of verify out for a terminal. It holds the verdict back, so that the report ends
-// with what has failed. Each write must consist of whole lines.
+// with what has failed or is open. Each write must consist of whole lines.
 type verifyScreen struct {
 	screen *terminal.Screen
 
@@ -17,7 +21,8 @@ type verifyScreen struct {
 	continuation *regexp.Regexp // a line break within such a paragraph
 
 	verdict  string
-	problems []string // the headings of the flaws and questions
+	problems []string       // the headings of the flaws and questions
+	open     []terminal.Row // the open lines that no problem explains
 }
 
 func newVerifyScreen(screen *terminal.Screen) *verifyScreen {
@@ -37,14 +42,12 @@ func (v *verifyScreen) Write(text []byte) (int, error) {
 }
 
 func (v *verifyScreen) printLine(line string) {
-	const subjectColumns = 12
-
 	if parts := v.trialLine.FindStringSubmatch(line); parts != nil {
-		v.screen.PrintRow(terminal.Row{Level: parts[1], Subject: parts[2], Message: parts[3]}, subjectColumns)
+		v.printRow(terminal.Row{Level: parts[1], Subject: parts[2], Message: parts[3]})
 		return
 	}
 	if parts := v.labelledLine.FindStringSubmatch(line); parts != nil {
-		v.screen.Print(terminal.Plain, parts[1], parts[2])
+		v.printParagraph(parts[1], parts[2])
 		return
 	}
 
@@ -58,6 +61,22 @@ func (v *verifyScreen) printLine(line string) {
 	v.screen.Print(verifyStyle(line), "", line)
 }
 
+func (v *verifyScreen) printRow(row terminal.Row) {
+	v.screen.PrintRow(row, verifySubjectColumns)
+	if row.Level == "open" {
+		v.open = append(v.open, row)
+	}
+}
+
+func (v *verifyScreen) printParagraph(label, text string) {
+	v.screen.Print(terminal.Plain, label, text)
+
+	if strings.TrimSpace(label) == "trials" {
+		explained := strings.Split(text, ", ")
+		v.open = slices.DeleteFunc(v.open, func(row terminal.Row) bool { return slices.Contains(explained, row.Subject) })
+	}
+}
+
 // finish prints the verdict, if the run has come to one.
 func (v *verifyScreen) finish() {
 	if v.verdict == "" {
@@ -68,6 +87,12 @@ func (v *verifyScreen) finish() {
 	v.screen.Print(verifyStyle(v.verdict), "", v.verdict)
 	for _, heading := range v.problems {
 		v.screen.Print(terminal.Plain, "  ", heading)
+	}
+
+	if firstWord(v.verdict) == "INCOMPLETE" {
+		for _, row := range v.open {
+			v.screen.PrintRow(row, verifySubjectColumns)
+		}
 	}
 }
 

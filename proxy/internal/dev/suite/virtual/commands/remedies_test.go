@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
@@ -30,6 +32,21 @@ func TestRemediesNameTheSettingsFile(t *testing.T) {
 		term.wait(30 * time.Second)
 		resumed := term.follow(paused, "To end the pause:")
 		term.follow(resumed, "run this beside it:")
+	})
+}
+
+func TestTheSummaryOfRedriveNamesTheSettingsFile(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		file := filepath.Join(t.TempDir(), "shop.env")
+		must.Succeed(t, os.WriteFile(file, []byte("LOG_LEVEL=info\n"), 0o600))
+
+		dead := world.Message("order-1")
+		dead.Headers = amqp.Table{"x-death": []any{amqp.Table{"queue": world.Queue, "reason": "rejected"}}}
+		w.Declare(world.DeadLetterQueue, nil)
+		w.PublishTo(world.DeadLetterQueue, dead)
+
+		summary := w.Command("redrive", world.Queue, "--env-file", file).Stdout
+		must.Contain(t, summary, "this says why: rabbitonce --env-file "+file+" inspect orders ID")
 	})
 }
 
