@@ -45,8 +45,9 @@ type Broker struct {
 	// and each queue has a Broker.
 	Grants func() Grants
 
-	// FreeConnections closes less important connections when the broker's limit refuses a dial. It may be nil.
-	FreeConnections func()
+	// FreeConnections closes less important connections when the broker's limit refuses a dial, and reports whether that
+	// has made room. It may be nil.
+	FreeConnections func() bool
 
 	config  func() (config.BrokerConfig, error) // called for each dial: credentials may have been rotated
 	version string                              // of this program, for the broker's connection list

@@ -85,7 +85,7 @@ func (b *Broker) ensureConnected(ctx context.Context) (*connHandle, error) {
 	}
 
 	handle, err := slot.join(ctx, allocator)
-	if EndReasonOf(err) == endLimit {
+	if IsAtLimit(err) {
 		handle = b.joinAsGuest(ctx, allocator, isSuspect)
 	}
 	if handle == nil {

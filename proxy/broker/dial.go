@@ -35,10 +35,16 @@ const (
 	ForKeepAlive  Purpose = "keep-alive"        // large bodies are skipped, and look empty
 )
 
-// Dial connects to the first host that accepts the login.
+// Dial connects to the first host that accepts the login. At the limit of connections it makes room only for a
+// publisher, because a connection for one short task is not worth another's.
 func (b *Broker) Dial(ctx context.Context, purpose Purpose) (*Connection, error) {
 	if purpose != ForKeepAlive {
-		return b.dial(ctx, purpose, nil) // nil: not pooled
+		conn, err := b.dial(ctx, purpose, nil) // nil: not pooled
+		publishes := purpose == ForPublishing || purpose == ForService
+		if publishes && IsAtLimit(err) {
+			b.makeRoom(ctx)
+		}
+		return conn, err
 	}
 
 	// A keep-alive connection may receive an undecodable message. That would close an ordinary connection, which counts
@@ -79,19 +85,17 @@ func (b *Broker) dial(ctx context.Context, purpose Purpose, pooled *wire.Consume
 		}
 	}
 
-	err = failures.combine()
-	if EndReasonOf(err) == endLimit {
-		b.makeRoom(ctx)
-	}
-	return nil, err
+	return nil, failures.combine()
 }
 
-// makeRoom gives up other connections of the process, so that the limit of connections admits the next dial.
+// IsAtLimit reports whether a dial has failed at the broker's limit of connections.
+func IsAtLimit(dialErr error) bool { return EndReasonOf(dialErr) == endLimit }
+
+// makeRoom gives up other connections of the process, so that the limit of connections admits the next dial. A
+// consumer's connection is the last resort, because its messages return.
 func (b *Broker) makeRoom(ctx context.Context) {
-	if b.FreeConnections != nil {
-		b.FreeConnections()
-	}
-	if b.atLimit != nil {
+	freed := b.FreeConnections != nil && b.FreeConnections()
+	if !freed && b.atLimit != nil {
 		b.atLimit(ctx)
 	}
 }

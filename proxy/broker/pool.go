@@ -113,6 +113,9 @@ func (s *poolSlot) join(ctx context.Context, allocator *bodies.Allocator) (*conn
 	}
 
 	conn, err := s.dialer.dialPooled(ctx, s.purpose)
+	if IsAtLimit(err) {
+		s.dialer.makeRoom(ctx)
+	}
 	if err != nil {
 		if ctx.Err() == nil { // this caller's cancellation is no error for the others
 			s.lastDialErr.Store(&err)

@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/rabbit/binding"
 	"rabbitonce/proxy/internal/rabbit/policy"
 )
 
@@ -116,6 +117,9 @@ func neededConnections(cfg *config.Config) (least, usual int) {
 	spare := 1 // for counting messages or testing a token
 	if slices.ContainsFunc(cfg.Queues, func(q config.Queue) bool { return q.ReplyTo.Enabled() }) {
 		spare += 2 // for replies, and for finding the callers of direct reply-to
+	}
+	if binding.Count(cfg) > 0 {
+		spare++
 	}
 	return own + min(pooled, 1), own + min(pooled, broker.PoolSize) + spare
 }

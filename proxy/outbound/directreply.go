@@ -3,6 +3,7 @@ package outbound
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"rabbitonce/proxy/broker"
@@ -27,10 +28,14 @@ func (m *Message) IsDirectReply() bool {
 //
 // RabbitMQ 3.10 closes the connection on which it reads a malformed address. So the probes are sent one at a time, on a
 // connection of their own that opens with the first probe.
-type requesterProbe struct{ broker *broker.Broker }
+type requesterProbe struct {
+	broker  *broker.Broker
+	channel *broker.Channel // may be nil or closed; used only within broker.WithConnection
+	seen    recentAddresses
+}
 
 // check returns a Failure if m is a direct reply whose requester is gone or cannot be probed, and otherwise nil.
-func (r requesterProbe) check(ctx context.Context, m *Message) *Failure {
+func (r *requesterProbe) check(ctx context.Context, m *Message) *Failure {
 	if !m.IsDirectReply() {
 		return nil
 	}
@@ -50,9 +55,17 @@ func (r requesterProbe) check(ctx context.Context, m *Message) *Failure {
 }
 
 // exists asks the broker whether a requester waits at the reply address.
-func (r requesterProbe) exists(ctx context.Context, address string) (bool, error) {
+func (r *requesterProbe) exists(ctx context.Context, address string) (bool, error) {
+	// The broker removes line breaks from a declared name, but not from a routing key, so the reply would not arrive.
+	if strings.ContainsAny(address, "\r\n") {
+		return false, nil
+	}
+	if r.seen.has(address) {
+		return true, nil
+	}
+
 	var declareErr error
-	err := r.broker.WithConnection(ctx, func(conn *broker.Connection) { declareErr = declarePassively(conn, address) })
+	err := r.broker.WithConnection(ctx, func(conn *broker.Connection) { declareErr = r.declarePassively(conn, address) })
 	if err == nil { // otherwise the call may still be writing declareErr
 		err = declareErr
 	}
@@ -60,12 +73,7 @@ func (r requesterProbe) exists(ctx context.Context, address string) (bool, error
 	if isUnknownAddress(err) {
 		return false, nil
 	}
-	if err != nil {
-		return false, err
-	}
-
-	// The broker removes line breaks from a declared name, but not from a routing key, so the reply would not arrive.
-	return !strings.ContainsAny(address, "\r\n"), nil
+	return err == nil, err
 }
 
 // isUnknownAddress reports whether err is the broker's answer to a reply address that is gone or malformed.
@@ -78,8 +86,8 @@ func isUnknownAddress(err error) bool {
 	return reply.Code == broker.NotFound || reply.Code == internalError
 }
 
-// declarePassively fails if the queue does not exist.
-func declarePassively(conn *broker.Connection, queue string) error {
+// declarePassively fails if no requester waits at the address. It keeps its channel, so that it takes one round trip.
+func (r *requesterProbe) declarePassively(conn *broker.Connection, address string) error {
 	const (
 		durable    = false
 		autoDelete = false
@@ -87,8 +95,24 @@ func declarePassively(conn *broker.Connection, queue string) error {
 		noWait     = false
 	)
 
-	return broker.WithChannel(conn, func(ch *broker.Channel) error {
-		_, err := ch.QueueDeclarePassive(queue, durable, autoDelete, exclusive, noWait, nil)
+	if r.seen.has(address) { // another probe has found it while this one waited for its turn
+		return nil
+	}
+
+	if r.channel == nil || r.channel.IsClosed() {
+		opened, err := conn.Channel()
+		if err != nil {
+			return fmt.Errorf("open channel: %w", broker.Explain(err))
+		}
+		r.channel = opened
+	}
+
+	if _, err := r.channel.QueueDeclarePassive(address, durable, autoDelete, exclusive, noWait, nil); err != nil {
+		_ = r.channel.Close()
+		r.channel = nil
 		return err
-	})
+	}
+
+	r.seen.add(address)
+	return nil
 }

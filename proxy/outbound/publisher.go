@@ -76,6 +76,16 @@ func New(cfg *config.Config, registry prometheus.Registerer, log *slog.Logger) *
 	return p
 }
 
+// SetFreeConnections sets [broker.Broker.FreeConnections] for the publisher's connections. Call it before Run.
+func (p *Publisher) SetFreeConnections(free func() bool) {
+	p.broker.FreeConnections = free
+	p.requesters.broker.FreeConnections = free
+}
+
+// RememberRequesters lets direct replies skip the probe of a requester that was there at most d ago. A reply then
+// succeeds even if its requester has just left. Call it before Run.
+func (p *Publisher) RememberRequesters(d time.Duration) { p.requesters.seen.lifetime = d }
+
 // Run connects and reconnects until ctx ends.
 func (p *Publisher) Run(ctx context.Context) {
 	defer p.requesters.broker.Close()

@@ -21,7 +21,8 @@ func (w *wiring) newBindings() *bindings {
 
 	up := w.gauge("bindings_up", "0 while a binding of RABBITMQ_BIND fails.")
 	state := flow.NewQuietDependency("bindings", w.log, up)
-	return &bindings{keeper: binding.NewKeeper(w.shared.Cfg, w.cfg, w.keeper.Broker, state), state: state}
+	keeper := binding.NewKeeper(w.shared.Cfg, w.cfg, w.shared.Bindings, w.keeper.Broker, state)
+	return &bindings{keeper: keeper, state: state}
 }
 
 // BindSoon implements consumer.Binder.

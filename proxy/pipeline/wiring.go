@@ -12,6 +12,7 @@ import (
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/base/wait"
 	"rabbitonce/proxy/internal/base/warning"
+	"rabbitonce/proxy/internal/rabbit/binding"
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/internal/request/refusal"
@@ -47,7 +48,10 @@ type Shared struct {
 	Pool      broker.Pool
 	Policies  *policy.Reader   // nil if policies are not checked
 	Symptoms  *symptom.Monitor // may be nil
-	Replies   replySender      // nil if no queue has REPLY_TO
+
+	Replies         delivery.Replies    // nil if no queue has REPLY_TO
+	Bindings        *binding.Connection // nil if no queue has RABBITMQ_BIND
+	FreeConnections func() bool         // see broker.Broker
 
 	probeTests wait.Semaphore     // see outage.Options
 	cluster    *failover.Cluster  // nil if RABBITMQ_URL has one host

@@ -179,7 +179,8 @@ func (w *wiring) newKeeper() *keepalive.Keeper {
 	}
 
 	standIn := w.shared.Pool.StandIn(processCfg, w.cfg.Name)
-	w.preferToReplies(connection, standIn)
+	standIn.FreeConnections = w.shared.FreeConnections
+	connection.FreeConnections = w.shared.FreeConnections
 
 	keeper := keepalive.New(connection, keepalive.Options{
 		StandIn: standIn,

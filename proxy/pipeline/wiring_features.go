@@ -122,7 +122,7 @@ func (w *wiring) newWorkQueue() *longwork.WorkQueue {
 	}
 
 	connection := w.shared.Pool.Consumer(w.shared.Cfg, broker.WorkQueue(w.cfg.Name).Queue)
-	w.preferToReplies(connection)
+	connection.FreeConnections = w.shared.FreeConnections
 
 	return &longwork.WorkQueue{
 		Cfg:       w.cfg,

@@ -43,6 +43,9 @@ func (p *Process) listComponents(shared *pipeline.Shared, publisher *publish.Pub
 		}
 	}
 
+	if shared.Bindings != nil {
+		components = append(components, component{close: func(context.Context) { shared.Bindings.Close() }})
+	}
 	if p.replies != nil {
 		components = append(components, component{untilExit: p.replies.Run, finish: p.replies.Finish})
 	}

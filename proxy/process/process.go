@@ -17,6 +17,7 @@ import (
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/publish/reply"
+	"rabbitonce/proxy/internal/rabbit/binding"
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/outbound"
@@ -97,10 +98,11 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	shared := p.newShared(publisher)
 	shared.Pool.MakeRoomFor(publisherBroker, log)
 
-	p.replies = reply.NewSender(cfg, registry, log)
-	if p.replies != nil {
-		shared.Replies = p.replies
-		publisherBroker.FreeConnections = p.replies.GiveWay
+	spare := p.addSpareConnections(shared)
+	shared.FreeConnections = spare.free
+	publisherBroker.FreeConnections = spare.free
+	if p.Outbound != nil {
+		p.Outbound.SetFreeConnections(spare.free)
 	}
 
 	p.deadLetters = newDeadLetterWatch(broker.New(cfg).CountQueues)
@@ -144,6 +146,26 @@ func (p *Process) newShared(publisher *publish.Publisher) *pipeline.Shared {
 		Tables:    table.NewPool(),
 		Policies:  policy.NewReader(p.Cfg, p.Log, p.Warnings, p.Registry),
 	}
+}
+
+// addSpareConnections builds the connections of bindings and replies, if a queue needs them. That of the bindings gives
+// way first, and also to replies, because bindings can use the connections of their queues.
+func (p *Process) addSpareConnections(shared *pipeline.Shared) *spareConnections {
+	spare := new(spareConnections)
+	var freeForReplies func() bool
+
+	shared.Bindings = binding.NewConnection(p.Cfg)
+	if shared.Bindings != nil {
+		freeForReplies = shared.Bindings.GiveWay
+		spare.add(shared.Bindings.GiveWay)
+	}
+
+	p.replies = reply.NewSender(p.Cfg, freeForReplies, p.Registry, p.Log)
+	if p.replies != nil {
+		shared.Replies = p.replies
+		spare.add(p.replies.GiveWay)
+	}
+	return spare
 }
 
 // addQueues builds the pipeline of each configured queue, and registers the metrics that the process keeps for it.

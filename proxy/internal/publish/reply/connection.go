@@ -8,6 +8,7 @@ import (
 
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/outbound"
+	"rabbitonce/proxy/status"
 )
 
 const (
@@ -16,12 +17,17 @@ const (
 
 	// giveWayTime is how long replies stay disconnected for another connection, which is dialled every few seconds.
 	giveWayTime = 30 * time.Second
+
+	// requesterLifetime is how long a caller of direct reply-to is assumed to stay. Probing for each reply would limit the
+	// process to one reply for each round trip.
+	requesterLifetime = 5 * time.Second
 )
 
 // connection runs a publisher from the first reply on. It is safe for concurrent use.
 type connection struct {
 	cfg     *config.Config
 	log     *slog.Logger
+	free    func() bool    // see broker.Broker.FreeConnections
 	running sync.WaitGroup // the publishers and their replies
 
 	mu           sync.Mutex
@@ -32,15 +38,16 @@ type connection struct {
 
 // publisher is a running outbound.Publisher.
 type publisher struct {
-	publish func(*outbound.Message) *outbound.Failure
-	stop    func() // disconnects, and ends all calls of publish
+	publish     func(*outbound.Message) *outbound.Failure
+	isConnected func() bool
+	stop        func() // disconnects, and ends all calls of publish
 }
 
-func newConnection(cfg *config.Config, log *slog.Logger) *connection {
+func newConnection(cfg *config.Config, free func() bool, log *slog.Logger) *connection {
 	own := *cfg
 	own.Publish.Timeout = publishTimeout // PUBLISH_TIMEOUT is for the service's messages
 
-	return &connection{cfg: &own, log: log.With("for", "replies")}
+	return &connection{cfg: &own, log: log.With("for", "replies"), free: free}
 }
 
 // start publishes a reply in a new goroutine, and calls finished there: with nil if the reply was confirmed. If the
@@ -68,6 +75,9 @@ func (c *connection) start(message *outbound.Message, finished func(*loss)) *los
 
 func (c *connection) runPublisherLocked() *publisher {
 	running := outbound.New(c.cfg, nil, c.log) // nil: its gauge is about the service's messages
+	running.SetFreeConnections(c.free)
+	running.RememberRequesters(requesterLifetime)
+
 	runCtx, stop := context.WithCancel(context.Background())
 	c.running.Go(func() { running.Run(runCtx) })
 
@@ -77,16 +87,19 @@ func (c *connection) runPublisherLocked() *publisher {
 
 		return running.Publish(ctx, message)
 	}
-	return &publisher{publish: publish, stop: stop}
+	isConnected := func() bool { return running.Status().State != status.PublishingAway }
+	return &publisher{publish: publish, isConnected: isConnected, stop: stop}
 }
 
-// giveWay disconnects for giveWayTime.
-func (c *connection) giveWay() {
+// giveWay disconnects for giveWayTime, and reports whether it was connected.
+func (c *connection) giveWay() (freed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
+	freed = c.current != nil && c.current.isConnected()
 	c.giveWayUntil = time.Now().Add(giveWayTime)
 	c.disconnectLocked()
+	return freed
 }
 
 // close disconnects for good, and waits for all goroutines.

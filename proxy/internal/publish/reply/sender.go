@@ -36,6 +36,7 @@ type Sender struct {
 	queues     map[string]*queue // those with REPLY_TO, by name
 	connection *connection
 	memory     *semaphore.Weighted
+	directSent atomic.Uint64 // confirmed replies to direct reply-to
 }
 
 // queue is the state of a consumed queue that has REPLY_TO.
@@ -46,8 +47,8 @@ type queue struct {
 }
 
 // NewSender returns a Sender that has not connected yet, and registers its metric. It returns nil if no queue has
-// REPLY_TO.
-func NewSender(cfg *config.Config, registry prometheus.Registerer, log *slog.Logger) *Sender {
+// REPLY_TO. free is its [broker.Broker.FreeConnections].
+func NewSender(cfg *config.Config, free func() bool, registry prometheus.Registerer, log *slog.Logger) *Sender {
 	counts := newCounts()
 	queues := map[string]*queue{}
 	for i := range cfg.Queues {
@@ -64,7 +65,7 @@ func NewSender(cfg *config.Config, registry prometheus.Registerer, log *slog.Log
 	return &Sender{
 		cfg:        cfg,
 		queues:     queues,
-		connection: newConnection(cfg, log),
+		connection: newConnection(cfg, free, log),
 		memory:     semaphore.NewWeighted(maxMemory),
 	}
 }
@@ -89,9 +90,13 @@ func (s *Sender) Send(ctx context.Context, queueName, logID string, d *broker.De
 	ctx, cancel := context.WithTimeout(ctx, ackDelay)
 	defer cancel()
 
+	directBefore := s.directSent.Load()
 	s.publish(ctx, message, report)
 
-	if ackDelay > 0 && ctx.Err() != nil {
+	// Direct replies wait in one line for their probes. While that line moves, acks must go on waiting, or it would grow
+	// until its replies time out. Other replies say nothing of each other: a single reply queue can be stuck.
+	lineMoves := message.IsDirectReply() && s.directSent.Load() != directBefore
+	if ackDelay > 0 && ctx.Err() != nil && !lineMoves {
 		q.slowUntil.Store(new(time.Now().Add(slowTime)))
 	}
 }
@@ -106,6 +111,9 @@ func (s *Sender) publish(ctx context.Context, message *outbound.Message, report 
 
 	done := make(chan struct{})
 	finish := func(lost *loss) {
+		if lost == nil && message.IsDirectReply() {
+			s.directSent.Add(1)
+		}
 		report(lost)
 		s.memory.Release(size)
 		close(done)
@@ -126,7 +134,8 @@ func (s *Sender) reserveMemory(ctx context.Context, size int64) (reserved bool) 
 }
 
 // GiveWay closes the connections of the replies for a while, so that the broker's limit of connections admits another.
-func (s *Sender) GiveWay() { s.connection.giveWay() }
+// It reports whether they were open.
+func (s *Sender) GiveWay() (freed bool) { return s.connection.giveWay() }
 
 // Finish gives the replies that are under way another maxAckDelay, or until ctx ends. No reply can follow.
 func (s *Sender) Finish(ctx context.Context) {

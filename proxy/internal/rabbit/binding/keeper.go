@@ -33,35 +33,51 @@ type State interface {
 
 // Keeper keeps the bindings of one queue, also while that queue is paused. It never stops the queue.
 type Keeper struct {
-	queue    *config.Queue
-	broker   *broker.Broker
-	state    State
-	wake     chan struct{}
-	interval time.Duration
+	queue       *config.Queue
+	connection  *Connection
+	queueBroker *broker.Broker
+	state       State
+	wake        chan struct{}
+	interval    time.Duration
 
 	failures []error // the latest result of each binding; owned by run
 }
 
-// NewKeeper returns a Keeper that uses the queue's own connection.
-func NewKeeper(cfg *config.Config, queue *config.Queue, connection *broker.Broker, state State) *Keeper {
+// roundEnd says how a round of bindings has ended.
+type roundEnd uint8
+
+const (
+	roundDone        roundEnd = iota // also if the broker is away, which the queue's consumer reports
+	roundFailed                      // the state shows why
+	roundInterrupted                 // the connection has ended, or the Keeper stops
+)
+
+// NewKeeper returns a Keeper that binds on connection. At the broker's limit of connections it uses queueBroker's.
+func NewKeeper(
+	cfg *config.Config, queue *config.Queue, connection *Connection, queueBroker *broker.Broker, state State,
+) *Keeper {
 	return &Keeper{
-		queue:    queue,
-		broker:   connection,
-		state:    state,
-		wake:     make(chan struct{}, 1),
-		interval: intervalFor(cfg),
-		failures: make([]error, len(queue.Bind)),
+		queue:       queue,
+		connection:  connection,
+		queueBroker: queueBroker,
+		state:       state,
+		wake:        make(chan struct{}, 1),
+		interval:    intervalFor(cfg),
+		failures:    make([]error, len(queue.Bind)),
 	}
+}
+
+// Count returns how many bindings a process keeps.
+func Count(cfg *config.Config) (bindings int) {
+	for i := range cfg.Queues {
+		bindings += len(cfg.Queues[i].Bind)
+	}
+	return bindings
 }
 
 // intervalFor returns how often a process makes each of its bindings again.
 func intervalFor(cfg *config.Config) time.Duration {
-	bindings := 0
-	for i := range cfg.Queues {
-		bindings += len(cfg.Queues[i].Bind)
-	}
-
-	if bindings > manyBindings {
+	if Count(cfg) > manyBindings {
 		return slowRepeatInterval
 	}
 	return repeatInterval
@@ -108,50 +124,72 @@ func (k *Keeper) run(ctx context.Context) {
 			allDue = time.Now().Add(k.interval)
 		}
 
-		failed := k.bindRound(ctx, all)
-		pause = time.Until(allDue)
-		if failed {
+		switch k.bindRound(ctx, all) {
+		case roundDone:
+			pause = time.Until(allDue)
+		case roundFailed:
 			pause = retryInterval
+		case roundInterrupted:
+			pause = retryInterval
+			allDue = time.Time{}
 		}
 	}
 }
 
-// bindRound makes all bindings, or only those that have failed, and reports whether the broker has refused any. A lost
-// connection changes no state, because the queue's consumer reports it.
-func (k *Keeper) bindRound(ctx context.Context, all bool) (failed bool) {
-	// The requests run outside this call, so that a slow one keeps no consumer from starting.
-	var conn *broker.Connection
-	if err := k.broker.WithConnection(ctx, func(open *broker.Connection) { conn = open }); err != nil {
-		return false
+// bindRound makes all bindings, or only those that have failed.
+func (k *Keeper) bindRound(ctx context.Context, all bool) roundEnd {
+	own, ownErr := k.connection.open(ctx)
+	if ownErr == nil {
+		return k.bindOn(ctx, own, all)
 	}
 
+	// The requests run outside this call, so that a slow one keeps no consumer from starting.
+	var conn *broker.Connection
+	if err := k.queueBroker.WithConnection(ctx, func(open *broker.Connection) { conn = open }); err != nil {
+		return roundDone
+	}
+	if errors.Is(ownErr, errAtLimit) {
+		return k.bindOn(ctx, newLink(conn), all)
+	}
+
+	// Only new connections fail, as after a change of the password. The queue's consumer does not notice that.
+	k.state.Down(k.queueBroker.Advise(fmt.Errorf("connect to bind: %w", ownErr)))
+	return roundFailed
+}
+
+// bindOn makes the bindings of a round on one connection, and updates the state.
+func (k *Keeper) bindOn(ctx context.Context, via *link, all bool) roundEnd {
 	for i, binding := range k.queue.Bind {
 		if !all && k.failures[i] == nil {
 			continue
 		}
 
-		err := k.awaitBind(ctx, conn, binding)
-		if ctx.Err() != nil || conn.IsClosed() {
-			return false
+		err := k.awaitBind(ctx, via, binding)
+		if broker.HasCode(err, internalError) { // the binding has closed the connection
+			k.failures[i] = err
+			break
+		}
+		if ctx.Err() != nil || via.conn.IsClosed() {
+			return roundInterrupted
 		}
 		k.failures[i] = err
 	}
 
 	for i, err := range k.failures {
 		if err != nil {
-			k.state.Down(k.broker.Advise(fmt.Errorf("bind to %s: %w", k.queue.Bind[i], err)))
-			return true
+			k.state.Down(k.queueBroker.Advise(fmt.Errorf("bind to %s: %w", k.queue.Bind[i], err)))
+			return roundFailed
 		}
 	}
 
 	k.state.Up()
-	return false
+	return roundDone
 }
 
 // awaitBind makes one binding, and reports a broker that is slow to answer. It returns early only if ctx ends.
-func (k *Keeper) awaitBind(ctx context.Context, conn *broker.Connection, binding config.Binding) error {
+func (k *Keeper) awaitBind(ctx context.Context, via *link, binding config.Binding) error {
 	result := make(chan error, 1)
-	go func() { result <- bind(conn, k.queue.Name, binding) }() // ends with the connection at the latest
+	go func() { result <- via.bind(ctx, k.queue.Name, binding) }() // ends with the connection at the latest
 
 	overdue := time.After(answerTimeout)
 	for {

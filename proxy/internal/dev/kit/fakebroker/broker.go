@@ -48,6 +48,7 @@ type Broker struct {
 	exchangeBindings  []exchangeBinding
 	headerFilters     map[binding]amqp.Table // the arguments of bindings
 	unwritable        []string               // exchanges on which the user has no write permission
+	bindsTimeOut      bool
 }
 
 // New returns a broker without queues.

@@ -66,6 +66,15 @@ func (b *Broker) declareLocked(d declaration) (*queue, error) {
 	return q, nil
 }
 
+// AddRequester stands in for a client of direct reply-to: a queue with the name of its address collects its replies.
+func (b *Broker) AddRequester(address string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	q := &queue{broker: b, name: address, kind: classic}
+	q.resolve()
+	b.queues[address] = q
+}
+
 func noQueue(name string) error {
 	return soft(codeNotFound, "NOT_FOUND - no queue '%s' in vhost '/'", name)
 }

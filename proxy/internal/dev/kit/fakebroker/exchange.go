@@ -38,6 +38,14 @@ func (b *Broker) ForbidWriting(exchange string) {
 	b.unwritable = append(b.unwritable, exchange)
 }
 
+// TimeOutBindings makes queue.bind close its connection, as on a node with Khepri that lacks a majority. RabbitMQ
+// waits for its timeout first.
+func (b *Broker) TimeOutBindings(on bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.bindsTimeOut = on
+}
+
 // BindExchange binds one exchange to another.
 func (b *Broker) BindExchange(source, key, destination string) {
 	b.mu.Lock()
@@ -114,6 +122,9 @@ func (ch *channel) bind(d *decoder) error {
 	}
 	if b.queues[to.queue] == nil {
 		return noQueue(to.queue)
+	}
+	if b.bindsTimeOut {
+		return hard(codeInternalError, "INTERNAL_ERROR - Could not add binding due to timeout")
 	}
 	b.bind(to)
 	d.octet() // no-wait

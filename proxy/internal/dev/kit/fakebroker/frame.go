@@ -129,6 +129,7 @@ const (
 	codeChannelError   = 504
 	codeNotAllowed     = 530
 	codeNotImplemented = 540
+	codeInternalError  = 541
 )
 
 // reply is the end of a channel, or of the whole connection.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/dev/kit/fakebroker"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
 	"rabbitonce/proxy/status"
@@ -93,6 +94,54 @@ func TestAFailingBindingIsShownAndStopsNothing(t *testing.T) {
 		wantBound(w)
 		r.WantMetric(bindingsUp, 1)
 		r.WantState(status.StateConsuming)
+	})
+}
+
+func TestABindingThatTimesOutKeepsTheConsumerConnected(t *testing.T) {
+	world.Run(t, withBindings(), func(_ *testing.T, w *world.World) {
+		declareExchanges(w)
+		r := w.Start("first")
+		time.Sleep(time.Second)
+
+		w.Broker.TimeOutBindings(true)
+		time.Sleep(time.Minute)
+		wantConsumersUndisturbed(w)
+		r.WantState(status.StateWaiting, "bind to billing/paid", "due to timeout", "a majority of its nodes")
+
+		w.Broker.TimeOutBindings(false)
+		time.Sleep(1100 * time.Millisecond)
+		r.WantState(status.StateConsuming)
+	})
+}
+
+func TestARefusedConnectionForBindingsIsShown(t *testing.T) {
+	world.Run(t, withBindings(), func(_ *testing.T, w *world.World) {
+		declareExchanges(w)
+		r := w.Start("first")
+		time.Sleep(time.Second)
+
+		w.Net.Refuse(world.BrokerAddress, true)
+		w.Broker.TimeOutBindings(true)
+		time.Sleep(10 * time.Second)
+		r.WantState(status.StateWaiting, "connect to bind")
+		wantConsumersUndisturbed(w)
+	})
+}
+
+func TestQueuesBindWithinChannelMax(t *testing.T) {
+	queues := strings.Split("a,b,c,d,e,f,g,h,i,j,k,l", ",")
+	options := world.Options{Environ: []string{"QUEUES=" + strings.Join(queues, ",")}, Broker: fakebroker.Options{ChannelMax: 9}}
+	for _, queue := range queues {
+		options.Environ = append(options.Environ, "QUEUE_"+strings.ToUpper(queue)+"_RABBITMQ_BIND=shop/"+queue)
+	}
+
+	world.Run(t, options, func(_ *testing.T, w *world.World) {
+		declareExchanges(w)
+		w.Start("first")
+		time.Sleep(time.Minute)
+
+		w.WantLogged(0, "waiting", "part=bindings")
+		w.Want("the last queue is bound", w.Broker.Send("shop", "l", world.Message("a")), true)
 	})
 }
 

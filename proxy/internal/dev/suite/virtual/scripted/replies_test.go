@@ -300,3 +300,40 @@ func TestAnOrderedQueueRepliesInOrder(t *testing.T) {
 		w.Want("replies", answeredCalls(w), ids)
 	})
 }
+
+func TestABacklogOfDirectRepliesIsAnswered(t *testing.T) {
+	options := world.Options{
+		Environ: []string{"REPLY_TO=amq.*", "FORWARD_STATUS_DONE=201", "FORWARD_CONCURRENCY=50", "PREFETCH=50"},
+		Latency: func(int) func() time.Duration { return func() time.Duration { return 22 * time.Millisecond } },
+	}
+
+	for name, c := range map[string]struct {
+		callers int
+		within  time.Duration
+	}{
+		"one caller":             {1, 8 * time.Second},    // less than a round trip for each reply
+		"a caller for each call": {400, 25 * time.Second}, // their probes take longer than an ack waits
+	} {
+		world.RunCase(t, name, options, func(_ *testing.T, w *world.World) {
+			const calls = 400
+			r := startReplying(w)
+			time.Sleep(5 * time.Second)
+
+			for i, id := range world.IDs("call", calls) {
+				address := fmt.Sprint("amq.rabbitmq.reply-to.", i%c.callers)
+				if i < c.callers {
+					w.Broker.AddRequester(address)
+				}
+				callWith(w, address, id)
+			}
+			time.Sleep(c.within)
+			wantReplies(r, "sent", calls)
+
+			w.Broker.Delete("amq.rabbitmq.reply-to.0")
+			time.Sleep(5 * time.Second)
+			callWith(w, "amq.rabbitmq.reply-to.0", "late")
+			time.Sleep(time.Second)
+			wantReplies(r, "gone", 1)
+		})
+	}
+}
