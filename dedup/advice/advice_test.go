@@ -195,6 +195,15 @@ func TestAdviceOnOddQueues(t *testing.T) {
 		"a counter that begins again": {func(n int) id.Envelope {
 			return id.Envelope{MessageID: fmt.Sprint(n % 1700), Body: fmt.Append(nil, n)}
 		}, None, "", "message-id is reused with different content in 300"},
+		"calls": {func(n int) id.Envelope {
+			return id.Envelope{CorrelationID: uuid("1", n), Body: fmt.Append(nil, n)}
+		}, Undecided, "", "use DEDUP_ID_FROM=message-id,correlation-id"},
+		"events and calls": {func(n int) id.Envelope {
+			if n%2 == 0 {
+				return id.Envelope{CorrelationID: uuid("1", n), Body: fmt.Append(nil, n)}
+			}
+			return id.Envelope{MessageID: uuid("2", n), Body: fmt.Append(nil, n)}
+		}, None, "", "use DEDUP_ID_FROM=message-id,correlation-id"},
 		"requests and replies": {func(n int) id.Envelope {
 			return id.Envelope{CorrelationID: uuid("1", n/2), Type: []string{"request", "reply"}[n%2], Body: fmt.Append(nil, n)}
 		}, None, "", "correlation-id is reused with different content"},

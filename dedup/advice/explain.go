@@ -24,6 +24,10 @@ const (
 		"If they are recurring jobs, all but the first would be skipped. Inspect some of them"
 )
 
+// callersText is for messages that have a correlation ID in place of a message ID.
+const callersText = "If callers wait for replies and give each call a random correlation_id, " +
+	"use DEDUP_ID_FROM=message-id,correlation-id. Otherwise have the publisher send a unique message_id"
+
 // explainLate returns a warning to append to the advice if IDs come back at long intervals, and otherwise "".
 // The warning applies to every verdict, because a queue of scheduled jobs may never have enough messages for advice.
 func explainLate(facts []PlaceFacts, configuredPlace string) string {
@@ -91,6 +95,8 @@ func explainDoubtful(facts PlaceFacts, repeated uint64) string {
 	case facts.Place == "message-id":
 		return text + ". Read the publisher's code. If each event gets its own ID, also a later event of the same entity, " +
 			"and a resend keeps it" + ifDuplicates + ", use DEDUP_ID_FROM=message-id"
+	case facts.Place == "correlation-id":
+		return text + ifDuplicates + ". " + callersText
 	case facts.base != "":
 		return text + ifDuplicates + ". If so, use DEDUP_ID_FROM=" + facts.Place
 	default:
@@ -124,10 +130,27 @@ func explainNone(messages uint64, facts []PlaceFacts) string {
 		text += ": " + strings.Join(reasons, "; ")
 	}
 
+	if mayMixEventsAndCalls(messages, facts) {
+		return text + ". " + callersText
+	}
+
 	request := "Have the publisher send a message_id"
 	isSentAlways := func(place PlaceFacts) bool { return place.Place == "message-id" && place.Carried == messages }
 	if slices.ContainsFunc(facts, isSentAlways) {
 		request = "Have the publisher give each event its own ID"
 	}
 	return text + ". " + request + ". If two values together name one event, join them with + in DEDUP_ID_FROM instead"
+}
+
+// mayMixEventsAndCalls reports whether some messages have a message ID, and the others may have a correlation ID that
+// different messages do not share.
+func mayMixEventsAndCalls(messages uint64, facts []PlaceFacts) bool {
+	var carried uint64
+	for _, place := range facts {
+		isProperty := place.Place == "message-id" || place.Place == "correlation-id"
+		if isProperty && place.Verdict == PlaceMissing && place.Conflicts == 0 {
+			carried += place.Carried
+		}
+	}
+	return carried >= messages
 }
