@@ -244,6 +244,8 @@ func TestWaitingAsTheServiceAsked(t *testing.T) {
 		d.deploy()
 		d.Publish("late")
 		deferred := d.AwaitRequest("late", 4)
+		time.Sleep(5 * time.Second) // only the copy in the wait queue says that the last answer was a deferral
+
 		d.publish("bad", 30)
 		d.deploy()
 
