@@ -6,8 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/status"
@@ -72,9 +70,9 @@ func newDeadLetterWatch(countQueues queueCounter) *deadLetterWatch {
 	}
 }
 
-// add watches the dead-letter queue of a source queue, and registers a gauge of its depth. published returns how many
-// dead letters this replica has published for the source queue. Call add before run.
-func (w *deadLetterWatch) add(source, deadLetterQueue string, published func() uint64, registerer prometheus.Registerer) {
+// add watches the dead-letter queue of a source queue. published returns how many dead letters this replica has published
+// for the source queue. Call add before run, and before the first scrape.
+func (w *deadLetterWatch) add(source, deadLetterQueue string, published func() uint64) {
 	queue := w.queues[deadLetterQueue]
 	if queue == nil {
 		queue = &watchedQueue{}
@@ -82,19 +80,6 @@ func (w *deadLetterWatch) add(source, deadLetterQueue string, published func() u
 	}
 	queue.sources = append(queue.sources, source)
 	queue.publishCounters = append(queue.publishCounters, published)
-
-	opts := prometheus.GaugeOpts{
-		Namespace:   "rabbitonce",
-		Name:        "dead_letters_waiting",
-		Help:        "Messages in the queue's dead-letter queue at the last reading; 0 if it is missing or was never read.",
-		ConstLabels: prometheus.Labels{"queue": source},
-	}
-	registerer.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 {
-		if depth := w.depth(deadLetterQueue); depth != nil {
-			return float64(*depth)
-		}
-		return 0
-	}))
 }
 
 // run reads the depth of each dead-letter queue whenever that is due, until ctx ends.

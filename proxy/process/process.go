@@ -106,6 +106,7 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	}
 
 	p.deadLetters = newDeadLetterWatch(broker.New(cfg).CountQueues)
+	p.Registry.MustRegister(newDeadLetterMetric(p.deadLetters))
 	p.deadLetters.isDown = func(ctx context.Context, queue string) bool { return policy.ReadOutage(ctx, cfg, queue) != "" }
 	p.deadLetters.shouldShow = p.shouldShowConsumer
 	if err := p.addQueues(shared, metrics); err != nil {
@@ -182,7 +183,7 @@ func (p *Process) addQueues(shared *pipeline.Shared, metrics *pipeline.Metrics) 
 		}
 		if settings.DeadLetterQueue != "" {
 			published := func() uint64 { return queue.Counts()[status.TallyDeadLetters] }
-			p.deadLetters.add(settings.Name, settings.DeadLetterQueue, published, p.Registry)
+			p.deadLetters.add(settings.Name, settings.DeadLetterQueue, published)
 		}
 
 		retention := settings.Dedup.Retention // the function must not keep a copy of all settings
