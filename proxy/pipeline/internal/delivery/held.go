@@ -83,7 +83,7 @@ func (r *Recorder) noteRetry(result forward.Result, record dedup.Record, wait ti
 }
 
 // noteDeferral lets the retry after a deferral pass the brake. The record counts failures and deferrals, but does not
-// say which came last. So a message that has had both remembers it.
+// say which came last. So a message that has had both remembers it, unless it is requeued before its move.
 func (r *Recorder) noteDeferral(decision Decision, record dedup.Record) {
 	m := r.attempt.Message
 
