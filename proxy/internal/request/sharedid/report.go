@@ -49,7 +49,7 @@ type Report struct {
 // Effect says what happens to the messages.
 func (r *Report) Effect() string {
 	const sent = "The later ones are sent with the used Idempotency-Key, so a service that stores keys skips their work. "
-	const unseen = " If another consumer took the first message, rabbitonce sees no conflict."
+	const unseen = " If another consumer took one of the messages, rabbitonce sees no conflict, and keeps no dead letter."
 
 	switch r.Handling {
 	case Copied:
@@ -76,7 +76,7 @@ func (r *Report) Remedy() string {
 	switch r.Handling {
 	case Copied:
 		text += "If your service stores keys, then run rabbitonce redrive QUEUE --reason conflict-sent to do the skipped work. " +
-			"If it stores none, or they are resends of one event, discard the copies: a retry would repeat the work. " +
+			"If it stores none, discard the copies, and in any case those of resends: a retry would repeat the work. " +
 			"The work of a copy with the reason conflict-unknown may have been done: check it in the service first."
 	case Sent:
 		text += "If your service stores keys, then publish the skipped events again."
@@ -84,7 +84,7 @@ func (r *Report) Remedy() string {
 		text += "Then retry their dead letters. If they are resends of one event, discard those instead."
 	default:
 		text += "Then run rabbitonce redrive QUEUE --reason conflict to do their work. " +
-			"If they are resends of one event, discard their dead letters instead."
+			"Before that, discard the dead letters that are only resends of an event."
 	}
 	return text + " Read docs/message-ids.md#shared-ids first."
 }

@@ -13,8 +13,8 @@ import (
 const unknownOutcomeNote = "the service may have processed them. " +
 	"The next POST has Delivery-Outcome-Unknown: true, unless the record was forgotten"
 
-const conflictNote = "another message used the ID first, so they are refused again while the first record exists " +
-	"(or dropped, with DEDUP_ON_CONFLICT=duplicate), and processed otherwise. " +
+const conflictNote = "another message used the ID first. Unless DEDUP_ID_FROM has changed, " +
+	"they are refused again while the first record exists (or dropped, with DEDUP_ON_CONFLICT=duplicate), and processed otherwise. " +
 	"If one returns, compare it with the first. " + failure.ConflictAdvice
 
 // Cautions counts the messages that are put back, but may not be processed as the operator expects.

@@ -34,7 +34,8 @@ var (
 	// ErrInterrupted ends a pass whose context has ended.
 	ErrInterrupted = errors.New("interrupted: nothing is lost, run it again for the rest")
 	// ErrNoQueue is in the error for a missing dead-letter queue.
-	ErrNoQueue = errors.New("it is declared with the first dead letter. If dead letters go elsewhere, set DEADLETTER_QUEUE")
+	ErrNoQueue = errors.New("rabbitonce declares its own with the first dead letter. " +
+		"For another queue, check the name in --from or DEADLETTER_QUEUE")
 )
 
 // Pass reads a dead-letter queue once. The caller sets Plan, calls Run, and finds the result in Counts.
