@@ -104,6 +104,7 @@ func (r *Recorder) copyIfSkipped(found dedup.Claim, status int) message.Next {
 	}
 
 	d.Completer.CountSuccess(m.Key)
+	d.Completer.reply(a)
 	return r.publishSentCopy(other, status, mayHaveDoneWork(m, found.Record))
 }
 

@@ -96,6 +96,24 @@ func TestTheAnswerBecomesTheReply(t *testing.T) {
 	})
 }
 
+func TestObserveModeRepliesToAConflict(t *testing.T) {
+	world.Run(t, withReplies, func(_ *testing.T, w *world.World) {
+		startReplying(w, "DEDUP_MODE=observe")
+		callWith(w, replyQueue, "a")
+		time.Sleep(time.Second)
+
+		conflict := world.Message("a")
+		conflict.Body = []byte("another question")
+		conflict.ReplyTo = replyQueue
+		conflict.CorrelationId = "second"
+		w.PublishTo(world.Queue, conflict)
+		time.Sleep(time.Minute)
+
+		w.Want("replies", answeredCalls(w), []string{"a", "second"})
+		w.WantQueue(world.DeadLetterQueue, 1, 0)
+	})
+}
+
 func TestAReplyFollowsTheRecordAndPrecedesTheAck(t *testing.T) {
 	world.Run(t, withReplies, func(_ *testing.T, w *world.World) {
 		startReplying(w)
