@@ -79,7 +79,7 @@ func ProbeTarget(conn *broker.Connection, declaration broker.Declaration) Answer
 	switch {
 	case err == nil:
 		return Yes
-	case broker.HasCode(err, broker.NotFound) && !broker.IsQueueDown(broker.Explain(err)):
+	case broker.HasCode(err, broker.NotFound): // also a classic queue that is down, for which the broker drops messages too
 		return No
 	}
 	return Unknown

@@ -269,7 +269,8 @@ func TestRetryNowCallsAWaitQueueDown(t *testing.T) {
 	}
 }
 
-func TestADeadLetterTargetThatIsDownIsNotCalledMissing(t *testing.T) {
+// Only this answer keeps reject mode from rejecting towards the queue.
+func TestADeadLetterTargetThatIsDownTakesNoMessage(t *testing.T) {
 	world.Run(t, onCluster(1), func(t *testing.T, w *world.World) {
 		serveNodes(w)
 		w.Declare("stopped", nil)
@@ -279,7 +280,7 @@ func TestADeadLetterTargetThatIsDownIsNotCalledMissing(t *testing.T) {
 		must.Succeed(t, err)
 		defer broker.Disconnect(conn)
 
-		for target, want := range map[string]policy.Answer{"stopped": policy.Unknown, "missing": policy.No} {
+		for target, want := range map[string]policy.Answer{"stopped": policy.No, "missing": policy.No} {
 			arguments := amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": target}
 			w.Want(target, policy.ProbeTarget(conn, broker.Declaration{Arguments: arguments}), want)
 		}
