@@ -89,7 +89,11 @@ func (r *refresher) refreshAll(ctx context.Context, limitsByQueue map[string]pol
 	r.lastRefresh = time.Now()
 	conn, disconnect, err := tempconn.Dial(ctx, r.keeper.Broker, broker.ForKeepAlive)
 	if err != nil {
-		// The queue's consumer reports the error. Backdate this refresh, so that the next is due within redialInterval.
+		if broker.IsAtLimit(err) {
+			r.makeRoom(limitsByQueue)
+		}
+
+		// The queue's consumer reports an outage. Backdate this refresh, so that the next is due within redialInterval.
 		backdate := max(0, r.interval-redialInterval)
 		r.lastRefresh = r.lastRefresh.Add(-backdate)
 		return
@@ -99,6 +103,21 @@ func (r *refresher) refreshAll(ctx context.Context, limitsByQueue map[string]pol
 	for queue, limits := range limitsByQueue {
 		if limits.CanExpire() {
 			r.refresh(ctx, conn, queue)
+		}
+	}
+}
+
+// makeRoom frees a less important connection for the next refresh, if a queue is known to expire. An expiry that is only
+// possible, because policies are unchecked, is not worth that.
+func (r *refresher) makeRoom(limitsByQueue map[string]policy.Limits) {
+	if r.keeper.FreeConnections == nil {
+		return
+	}
+
+	for _, limits := range limitsByQueue {
+		if limits.Expires != policy.Never {
+			r.keeper.FreeConnections()
+			return
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"rabbitonce/proxy/internal/dev/kit/fakebroker"
 	"rabbitonce/proxy/internal/dev/kit/world"
 	"rabbitonce/proxy/status"
@@ -82,6 +84,25 @@ func TestARefreshTakesNoOtherConnection(t *testing.T) {
 			wantConsumersUndisturbed(w)
 		})
 	}
+}
+
+func TestRepliesGiveWayToAQueueThatWouldExpire(t *testing.T) {
+	options := withConnectionLimit(2, withReplies.Environ...)
+	options.Arguments = amqp.Table{"x-expires": time.Minute.Milliseconds()}
+
+	world.Run(t, options, func(_ *testing.T, w *world.World) {
+		r := startReplying(w)
+		time.Sleep(time.Second)
+		callWith(w, replyQueue, "a")
+		time.Sleep(time.Second)
+		wantReplies(r, "sent", 1)
+
+		r.SetPaused(true)
+		time.Sleep(time.Second)
+		w.Publish("later")
+		time.Sleep(5 * time.Minute)
+		w.WantQueue(world.Queue, 1, 0)
+	})
 }
 
 func TestRepliesGiveWayBeforeAConsumer(t *testing.T) {
