@@ -45,7 +45,8 @@ func (r *Recorder) publishSentCopy(other dedup.Record, status int, inDoubt bool)
 	})
 
 	canAck := !errors.Is(context.Cause(a.DrainCtx), session.ErrEnded)
-	if next.Kind == message.KindRequeue && canAck {
+	wouldReturn := next.Kind == message.KindRequeue || next.Kind == message.KindSetAside
+	if wouldReturn && canAck {
 		a.deliverer.Telemetry.SentWithoutCopy(m)
 		return message.Ack(message.Done)
 	}
@@ -64,7 +65,14 @@ func (r *Recorder) publishUnlessBlocked(sentCopy message.DeadLetter) message.Nex
 		return message.Requeue()
 	}
 
-	ctx, cancel := retry.ConfirmContext(a.DrainCtx, sentCopyGrace)
+	// After any other cause, Publish would add a grace of its own, and the ack could come too late for a shutdown.
+	ctx, cancelWith := context.WithCancelCause(context.WithoutCancel(a.DrainCtx))
+	cancel := func() { cancelWith(session.ErrEnded) }
+
+	graceCtx, endGrace := retry.ConfirmContext(a.DrainCtx, sentCopyGrace)
+	defer endGrace()
+	context.AfterFunc(graceCtx, cancel)
+
 	stopWatching := context.AfterFunc(a.AbortCtx, cancel)
 	defer stopWatching()
 

@@ -286,6 +286,31 @@ func TestACopyNeitherStopsTheQueueNorRepeatsARequest(t *testing.T) {
 		s.Want("requests", len(s.Requests()), 2)
 		s.WantLogged(1, noCopy)
 	})
+
+	runTopicShop(t, "a short shutdown without a confirm", settings, func(s *topicShop) {
+		losePublishes(s.World)
+		r := s.Start("first", "SHUTDOWN_GRACE=5s", "FORWARD_TIMEOUT=3s")
+		s.send("order.placed", orderEvent("A-1", ""))
+		s.send("order.paid", orderEvent("A-1", ""))
+		time.Sleep(3 * time.Second)
+		r.Stop()
+
+		s.WantQueue(world.Queue, 0, 0)
+		s.WantLogged(1, noCopy)
+	})
+}
+
+// losePublishes replaces the frames of published messages by heartbeats, so that no confirm comes.
+func losePublishes(w *world.World) {
+	const publishMethod, headerFrame, bodyFrame = 40, 2, 3
+	heartbeat := []byte{8, 0, 0, 0, 0, 0, 0, 0xCE}
+
+	editFrames(w, func(f clientFrame) []byte {
+		if f.isBasic(publishMethod) || f[0] == headerFrame || f[0] == bodyFrame {
+			return heartbeat
+		}
+		return f
+	})
 }
 
 func TestTheWarningOfSharedIDsIsLoggedOnceAnHour(t *testing.T) {
