@@ -31,7 +31,7 @@ func (m *Message) IsDirectReply() bool {
 type requesterProbe struct {
 	broker  *broker.Broker
 	channel *broker.Channel // may be nil or closed; used only within broker.WithConnection
-	seen    recentAddresses
+	seen    *recentAddresses
 }
 
 // check returns a Failure if m is a direct reply whose requester is gone or cannot be probed, and otherwise nil.

@@ -59,7 +59,7 @@ func New(cfg *config.Config, registry prometheus.Registerer, log *slog.Logger) *
 
 	p := &Publisher{
 		broker:     broker.New(cfg),
-		requesters: requesterProbe{broker: broker.New(cfg)},
+		requesters: requesterProbe{broker: broker.New(cfg), seen: &recentAddresses{}},
 		timeout:    cfg.Publish.Timeout,
 		log:        log,
 		dependency: flow.NewDependency("publishing", log, up),
