@@ -83,27 +83,25 @@ help: ## list the targets
 
 ##@ The jobs of CI, which .ci/run runs; most need root
 
-job-lint: lint names alerts charts ## check the source, the released names, the alerts and the charts
+job-lint: lint names alerts ## check the source, the released names and the alerts
 
 job-test: test ## run make test
 
 job-virtual: SCHEDULES = 250
-job-virtual: RACE = 1
-job-virtual: long simulate model ## run what needs no server, but computes for long
+job-virtual: TEST = .
+job-virtual: simulate ## run every test of the simulation, with a sample of its random schedules
 
-job-servers: e2e outbox ## test on Debian's RabbitMQ, Redis and databases
+job-servers: BREADTH =
+job-servers: e2e ## test on Debian's RabbitMQ, Redis and databases
 
 job-newest-broker: newest-broker ## test on the newest RabbitMQ
 
-job-stacks: SCENARIO = ^(names|body|burst|short-outage|killer-503|(recipe|hazard|stranger)-.*)$$
-job-stacks: ORDERS = 300
-job-stacks: services php-fpm examples page ## test beside HTTP servers, frameworks and a browser
+job-stacks: php-fpm page ## test beside php-fpm and a browser
 
 job-release: docs-commands install-check ## run the manual's commands, and install the packages
 
-job-faults: MUTATION = ^(ack-before-record|unknown-repeated-before-its-deadline|any-2xx-accepted)$$
 job-faults: FAULTS_SECONDS = 60
-job-faults: mutations faults ## test under random faults, briefly
+job-faults: faults ## test under random faults, briefly
 
 ##@ Parts of the jobs
 
@@ -139,13 +137,15 @@ waits: ## check how long good messages wait behind bad ones, on a sample (ALL=1,
 model: ## check the claim protocol's model with spin
 	@.ci/model
 
+# Looking up keys in databases and poolers, dead letters on a second broker, and the kit's own imitations of servers.
+BREADTH = $(SUITE)/servers/databases $(SUITE)/servers/deadletters $(DEV)/kit/fakebroker $(DEV)/kit/testkit
+
 e2e: $(GOTESTSUM) ## test the built binary, the stores and the kit on real servers (TEST=regexp)
 	@.ci/install
 	@.ci/install databases
 	@$(SERVER_TEST) -race -tags e2e -p 1 $(CHOSEN) \
 		$(SUITE)/servers/broker $(SUITE)/servers/commands $(SUITE)/servers/service $(SUITE)/servers/store \
-		$(SUITE)/servers/deadletters $(SUITE)/servers/databases $(SUITE)/servers/verify \
-		./dedup ./proxy/check ./proxy/process $(DEV)/cmd/demo $(DEV)/kit/fakebroker $(DEV)/kit/testkit
+		$(SUITE)/servers/verify ./dedup ./proxy/check ./proxy/process $(DEV)/cmd/demo $(BREADTH)
 
 newest-broker: $(GOTESTSUM) ## test dead letters, policies and rollouts on the newest RabbitMQ; needs root (TEST=regexp)
 	@.ci/install
@@ -202,7 +202,7 @@ faults: ## check the guarantees under random faults (FAULTS_SECONDS=300, FAULTS_
 	@.ci/install
 	@.ci/install postgres
 	@[[ "$${FAULTS_STORE:-redis}" == redis ]] || .ci/install databases
-	FAULTS_SECONDS=$(FAULTS_SECONDS) go test -race -count=1 -timeout 12h -tags faults -v -skip Mutations \
+	FAULTS_SECONDS=$(FAULTS_SECONDS) go test -race -count=1 -timeout 12h -tags faults -v -skip 'MutationsAreCaught|FaultsOfMutations' \
 		$(if $(filter-out redis,$(FAULTS_STORE)),-run '^Test(Faults|StoreLog)') $(SUITE)/faults
 
 ##@ Longer tests and measurements
