@@ -168,7 +168,7 @@ services: $(GOTESTSUM) ## test against real HTTP servers (SERVER=nginx, SCENARIO
 		$(SERVER_TEST) -race -tags stacks -run 'TestServers/$(SERVER)/$(SCENARIO)' $(SUITE)/stacks/services
 
 php-fpm: $(GOTESTSUM) ## test FastCGI against php-fpm (TEST=regexp)
-	@.ci/install compiler fpm
+	@.ci/install compiler php fpm php-mysql mariadb
 	@$(SERVER_TEST) -race -tags stacks $(CHOSEN) $(SUITE)/stacks/phpfpm
 
 examples: $(GOTESTSUM) ## test the example services under crashes; needs root (ORDERS=2000, EXAMPLES=regexp)
