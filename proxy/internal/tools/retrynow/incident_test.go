@@ -46,13 +46,15 @@ func retryAndWait(t *testing.T, w *world.World) string {
 func awaitLongPause(w *world.World, replicas []*world.Replica) {
 	triesSoon := func(r *world.Replica) bool {
 		brake := r.Status().Queues[0].Brake
-		return brake == nil || time.Until(brake.Next) < 40*time.Second
+		return brake == nil || time.Until(brake.Next) < 45*time.Second
 	}
 
 	w.Await("every replica has a long pause ahead", func() bool {
 		time.Sleep(time.Second)
 		return !slices.ContainsFunc(replicas, triesSoon)
 	})
+
+	time.Sleep(5 * time.Second) // the command misses a retry that is still on its way to a wait queue
 }
 
 func TestAfterAPartialOutageTheLastRetriesAreDoneAtOnce(t *testing.T) {
