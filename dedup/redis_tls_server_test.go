@@ -4,6 +4,7 @@ package dedup
 
 import (
 	"context"
+	"crypto/x509"
 	"net"
 	"os"
 	"testing"
@@ -24,6 +25,9 @@ func newTLSServer(t *testing.T, dir string, a *authority) *redisServer {
 }
 
 func TestTLS(t *testing.T) {
+	_, err := x509.SystemCertPool() // otherwise the first handshake reads it, within its timeout
+	must(t, err)
+
 	dir := t.TempDir()
 	ours, foreign := newAuthority(t, dir, "ours"), newAuthority(t, dir, "foreign")
 	server := newTLSServer(t, dir, ours)
