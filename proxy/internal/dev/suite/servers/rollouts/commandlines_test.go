@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"rabbitonce/proxy/internal/dev/kit/fixture"
 	"rabbitonce/proxy/internal/dev/kit/must"
@@ -66,8 +67,10 @@ func TestReleasedCommandLinesKeepWorking(t *testing.T) {
 
 // runCommandLines runs the lines of testdata beside a replica of the same program, with these dashes before each option.
 func runCommandLines(t *testing.T, binary *testkit.Binary, dashes string) (endings []ending) {
+	const requestTimeout = 20 * time.Second
+
 	d := fixture.NewDeployment(t, fixture.ForPrefix("unsure", testkit.Action{Close: true}))
-	r := d.StartBinary(binary, fixture.Env{"FORWARD_ON_UNKNOWN": "deadletter"})
+	r := d.StartBinary(binary, fixture.Env{"FORWARD_ON_UNKNOWN": "deadletter", "FORWARD_TIMEOUT": requestTimeout.String()})
 	r.WarmUp()
 	d.Publish("first", "unsure")
 	r.WaitMetric(`rabbitonce_dead_letters_total{queue="{queue}",reason="unknown-outcome"}`, 1)
@@ -75,6 +78,9 @@ func runCommandLines(t *testing.T, binary *testkit.Binary, dashes string) (endin
 	d.Service.Behave(fixture.ForPrefix("order", testkit.Action{Status: http.StatusBadRequest, Body: []byte("no such customer")}))
 	d.Publish(strings.Fields("order-1 order-2 order-3 order-4 order-5 order-6 order-7 order-8 order-9")...)
 	r.WaitMetric(`rabbitonce_dead_letters_total{queue="{queue}",reason="rejected"}`, 9)
+
+	// Until the deadline of its request, the record of the unknown outcome has one more field.
+	time.Sleep(requestTimeout + 2*time.Second)
 
 	folder := t.TempDir()
 	d.Must(os.WriteFile(filepath.Join(folder, "shop.env"), []byte("LOG_LEVEL=info\n"), 0o600))
