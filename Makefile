@@ -284,7 +284,7 @@ docs-check: docs-commands ## run the manual's commands, and the part of make tes
 vulnerabilities: ## look for known vulnerabilities in what the program calls
 	go run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION) .
 
-reference: ## update docs/configuration.md from the settings
+reference: ## update docs/5-reference/configuration.md from the settings
 	go test -count=1 -run TestConfigurationPageIsGenerated ./proxy -reference.write
 
 # pprof records the name by which it is given the executable. That and -trimpath keep this machine's paths out of the profile.

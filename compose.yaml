@@ -2,7 +2,7 @@
 #
 #   docker compose up --build
 #
-# docs/hosts.md says what to try. The passwords in docs/examples/compose are
+# docs/3-run/hosts.md says what to try. The passwords in docs/examples/compose are
 # for this example: nothing but the management page and rabbitonce's status is published, on loopback.
 name: rabbitonce
 

@@ -20,7 +20,7 @@ const markerLifetime = 7 * 24 * time.Hour
 // on a marker.
 //
 // A loss stops no work, because waiting would not bring the records back. A constant key would not do in place of the
-// counter: a snapshot restores that key, but not the records written after the snapshot. docs/stores.md has the limits.
+// counter: a snapshot restores that key, but not the records written after the snapshot. docs/5-reference/stores.md has the limits.
 type Marker struct {
 	Since time.Time // when the youngest key was created; zero if there is none
 	Lost  time.Time // when the latest loss was noticed; zero if none was

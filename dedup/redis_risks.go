@@ -22,7 +22,7 @@ func (s Server) Risks() (risks []claimtable.Warning) {
 		remedy := s.HowToSet("appendonly", "yes")
 		if s.Managed {
 			remedy = "turn on your provider's persistence; if it has none, use DEDUP_STORE=sql, " +
-				"or replicas with DEDUP_WAIT_REPLICAS (docs/stores.md#managed-redis)"
+				"or replicas with DEDUP_WAIT_REPLICAS (docs/5-reference/stores.md#managed-redis)"
 		}
 		risks = append(risks, claimtable.Warning{
 			Cause:  "Redis has appendonly no: a restart or crash loses the records that no snapshot holds" + effect,

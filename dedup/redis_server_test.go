@@ -160,15 +160,15 @@ func (s *redisServer) signal(t *testing.T, signal syscall.Signal) {
 	must(t, s.process.Process.Signal(signal))
 }
 
-// documentedUser is the line of docs/stores.md that makes a user who may do
+// documentedUser is the line of docs/5-reference/stores.md that makes a user who may do
 // what is needed and nothing else, without its name.
 func documentedUser(t *testing.T) []any {
 	t.Helper()
-	page, err := os.ReadFile("../docs/stores.md")
+	page, err := os.ReadFile("../docs/5-reference/stores.md")
 	must(t, err)
 	line := regexp.MustCompile(`(?m)^ACL SETUSER (.+)$`).FindSubmatch(page)
 	if line == nil {
-		t.Fatal("docs/stores.md has no ACL SETUSER line")
+		t.Fatal("docs/5-reference/stores.md has no ACL SETUSER line")
 	}
 	args := []any{"ACL", "SETUSER"}
 	for word := range strings.FieldsSeq(string(line[1])) {

@@ -1,4 +1,4 @@
-# The admin API on ADMIN_ADDR, and /status on HEALTH_ADDR. For access rules, see docs/operations.md#the-admin-address.
+# The admin API on ADMIN_ADDR, and /status on HEALTH_ADDR. For access rules, see docs/3-run/operations.md#the-admin-address.
 # proxy/admin/openapi_test.go and the contract suite hold this file to the code.
 openapi: 3.1.0
 info:
@@ -403,7 +403,7 @@ components:
         concurrency: {type: integer}
         posts_in_flight: {type: integer}
         waiting: {type: integer, description: "deliveries held without a request in flight"}
-        counts: {type: object, additionalProperties: {type: integer}, description: "since the start; for the keys, see docs/monitoring.md#status"}
+        counts: {type: object, additionalProperties: {type: integer}, description: "since the start; for the keys, see docs/5-reference/metrics.md#status"}
         rates: {type: object, additionalProperties: {type: number}, description: "the same per second over the last minute, up to 5 seconds old"}
         dead_letters_by_reason: {type: object, additionalProperties: {type: integer}, description: "since the start"}
         advice: {$ref: '#/components/schemas/Advice', description: "only with DEDUP_MODE=observe"}
@@ -477,7 +477,7 @@ components:
         since: {type: string, format: date-time}
         last: {type: string, format: date-time}
     Symptoms:
-      description: "How late the work is, and what share of requests succeeds; see docs/monitoring.md#symptoms"
+      description: "How late the work is, and what share of requests succeeds; see docs/3-run/monitoring.md#symptoms"
       type: object
       required: [lateness_seconds, late_messages, succeeded, failed, period_seconds, most_requests_fail, slow_failure_ratio]
       properties:
@@ -522,7 +522,7 @@ components:
         up: {type: boolean}
         since: {type: string, format: date-time}
         problem: {type: string, description: "only while it is not up"}
-        why: {type: string, description: "for broker problems, one of docs/monitoring.md#reasons; for the service, behind-proxy, presumed or stranger"}
+        why: {type: string, description: "for broker problems, one of docs/5-reference/metrics.md#reasons; for the service, behind-proxy, presumed or stranger"}
     Pause:
       description: "A reason why a queue is paused"
       type: object
@@ -533,7 +533,7 @@ components:
         reason: {type: string, description: "only for all-replicas with --reason"}
         since: {type: string, format: date-time}
     SharedIDs:
-      description: "Conflicts since the start, see docs/message-ids.md#shared-ids"
+      description: "Conflicts since the start, see docs/5-reference/message-ids.md#shared-ids"
       type: object
       required: [other_body, other_kind, last, handling]
       properties:
@@ -560,7 +560,7 @@ components:
         last: {type: string, description: "how the last one ended"}
         hint: {type: string, description: "what to change"}
     Advice:
-      description: "Which DEDUP_ID_FROM is right, see docs/message-ids.md#advice"
+      description: "Which DEDUP_ID_FROM is right, see docs/5-reference/message-ids.md#advice"
       type: object
       required: [verdict, proven, text, messages, places]
       properties:
@@ -678,7 +678,7 @@ components:
         was: {$ref: '#/components/schemas/Record', description: "the record that was deleted"}
         next: {type: string, description: "in words: what happens to a duplicate now"}
     RedriveRequest:
-      description: "The options of `rabbitonce redrive`, see docs/commands.md#options"
+      description: "The options of `rabbitonce redrive`, see docs/5-reference/commands.md#options"
       type: object
       properties:
         body: {type: string, description: "only bodies whose SHA-256 begins with these 12 digits"}

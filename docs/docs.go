@@ -5,5 +5,5 @@ import _ "embed"
 
 // Configuration is the text of configuration.md, from which `rabbitonce config` describes each variable.
 //
-//go:embed configuration.md
+//go:embed 5-reference/configuration.md
 var Configuration string

@@ -6,7 +6,7 @@ info:
   description: >-
     Your service implements this API, and rabbitonce calls it. The paths are examples: each operation names the setting
     that holds its URL. FORWARD_HEADERS adds headers of your own. Later versions can add headers and fields.
-    Without a health path, rabbitonce can also send the method PROBE to a missing path; see docs/proxies.md#outages.
+    Without a health path, rabbitonce can also send the method PROBE to a missing path; see docs/4-options/proxies.md#outages.
 servers:
   - {url: "http://localhost:8080"}
 security:
@@ -20,7 +20,7 @@ paths:
       description: >-
         The RabbitMQ- headers carry the message's origin and its AMQP properties. They and the key are percent-encoded,
         and omitted if empty. A message header whose name has at most 48 letters, digits and hyphens arrives as
-        RabbitMQ-Header-NAME. The statuses have these meanings by default; see docs/handlers.md#your-answer-decides.
+        RabbitMQ-Header-NAME. The statuses have these meanings by default; see docs/5-reference/http.md#your-answer-decides.
       x-header-prefix: RabbitMQ-Header-
       parameters:
         - name: Idempotency-Key
@@ -96,7 +96,7 @@ paths:
       operationId: processBatch
       description: >-
         Once you have committed any work, never answer with Delivery-Action or 413. For a batch of one message, an error
-        means the same as in processMessage. See docs/batches.md.
+        means the same as in processMessage. See docs/4-options/batches.md.
       parameters:
         - name: Delivery-Batch
           in: header
@@ -131,7 +131,7 @@ paths:
       operationId: lookUp
       description: >-
         Sent after an unknown outcome. Answer within 10 seconds. rabbitonce also looks up made-up IDs, which must get
-        404. See docs/handlers.md#looking-it-up.
+        404. See docs/4-options/lookup.md.
       parameters:
         - name: id
           in: path
@@ -158,7 +158,7 @@ paths:
     get:
       summary: "Say whether the service is up (FORWARD_HEALTH_PATH)"
       operationId: checkHealth
-      description: "Answer within 3 seconds. See docs/handlers.md#the-health-path."
+      description: "Answer within 3 seconds. See docs/5-reference/http.md#the-health-path."
       parameters:
         - $ref: '#/components/parameters/Queue'
       responses:
@@ -196,7 +196,7 @@ components:
       description: >-
         done: the message is acknowledged. Answer 204, and only after the commit. With REPLY_TO, any other 2xx becomes the
         reply to a message that has RabbitMQ-Reply-To: answer 201. RabbitMQ- headers then set the reply's properties, as
-        in sidecar-api.yaml. See docs/replies.md.
+        in sidecar-api.yaml. See docs/2-adopt/replies.md.
       headers:
         Delivery-Action: {$ref: '#/components/headers/Action'}
         RabbitMQ-Type:

@@ -14,7 +14,7 @@ paths:
       description: >-
         After a 5xx or no answer, send the same key and body again. After a 4xx, correct the cause first.
         The RabbitMQ- headers set the AMQP properties of the same names, and RabbitMQ-Header-NAME sets a text header.
-        Percent-encode their values and the key. Each error lists its reasons; see docs/publishing.md#answers.
+        Percent-encode their values and the key. Each error lists its reasons; see docs/4-options/publishing.md#answers.
       x-header-prefix: RabbitMQ-Header-
       security:
         - {}
@@ -129,7 +129,7 @@ paths:
     post:
       summary: "Report on a job"
       operationId: report
-      description: "Append the word to the URL in the request's Delivery-Report header. See docs/long-work.md."
+      description: "Append the word to the URL in the request's Delivery-Report header. See docs/4-options/long-work.md."
       security: []
       parameters:
         - name: attempt

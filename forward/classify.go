@@ -8,7 +8,7 @@ import (
 )
 
 // Outcome is the result of a POST. Its text is the value in logs, the metric label and the first column of the table in
-// docs/handlers.md. The zero value is Unknown, which assumes the least.
+// docs/5-reference/http.md. The zero value is Unknown, which assumes the least.
 type Outcome uint8
 
 const (

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// wantOutcome is the table of docs/handlers.md, written independently of the code.
+// wantOutcome is the table of docs/5-reference/http.md, written independently of the code.
 func wantOutcome(status int) Outcome {
 	switch {
 	case status < 200:

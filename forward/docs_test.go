@@ -15,11 +15,11 @@ import (
 // tableRows returns the cells of the first table under a heading.
 func tableRows(t *testing.T, heading string) [][]string {
 	t.Helper()
-	text, err := os.ReadFile("../docs/handlers.md")
+	text, err := os.ReadFile("../docs/5-reference/http.md")
 	must(t, err)
 	_, section, found := strings.Cut(string(text), "\n"+heading+"\n")
 	if !found {
-		t.Fatalf("docs/handlers.md has no heading %q", heading)
+		t.Fatalf("docs/5-reference/http.md has no heading %q", heading)
 	}
 	var rows [][]string
 	for line := range strings.Lines(section) {
@@ -92,7 +92,7 @@ func parseStatuses(t *testing.T, list string) []int {
 		first, err1 := strconv.Atoi(low)
 		last, err2 := strconv.Atoi(high)
 		if err1 != nil || err2 != nil || last < first {
-			t.Fatalf("docs/handlers.md: %q is no list of statuses", list)
+			t.Fatalf("docs/5-reference/http.md: %q is no list of statuses", list)
 		}
 		for status := first; status <= last; status++ {
 			statuses = append(statuses, status)

@@ -35,14 +35,14 @@ func TestPagesListClosedSets(t *testing.T) {
 		page, heading string
 		want          []string
 	}{
-		{"docs/dead-letters.md", "## Reasons", texts(dedup.Reasons())},
-		{"docs/dead-letters.md", "## Headers", letterHeaders()},
-		{"docs/monitoring.md", "### Counts and rates", texts(status.Tallies())},
-		{"docs/monitoring.md", "### Delivery outcomes", texts(pipeline.Dispositions())},
-		{"docs/monitoring.md", "### Duplicate kinds", texts(pipeline.Duplicates())},
-		{"docs/monitoring.md", "## Reasons", texts(broker.EndReasons())},
-		{"docs/replies.md", "## Results", texts(reply.Results())},
-		{"docs/operations.md", "## Pause, resume and drain", texts(status.PauseReasons())},
+		{"docs/3-run/dead-letters.md", "## Reasons", texts(dedup.Reasons())},
+		{"docs/3-run/dead-letters.md", "## Headers", letterHeaders()},
+		{"docs/5-reference/metrics.md", "### Counts and rates", texts(status.Tallies())},
+		{"docs/5-reference/metrics.md", "### Delivery outcomes", texts(pipeline.Dispositions())},
+		{"docs/5-reference/metrics.md", "### Duplicate kinds", texts(pipeline.Duplicates())},
+		{"docs/5-reference/metrics.md", "## Reasons", texts(broker.EndReasons())},
+		{"docs/2-adopt/replies.md", "## Results", texts(reply.Results())},
+		{"docs/3-run/operations.md", "## Pause, resume and drain", texts(status.PauseReasons())},
 	} {
 		t.Run(c.heading, func(t *testing.T) {
 			got := slices.Sorted(maps.Keys(quotedRows(t, c.page, c.heading)))
@@ -81,7 +81,7 @@ func TestMonitoringPageListsEveryMetric(t *testing.T) {
 		want[name] = labels
 	}
 	got := map[string][]string{}
-	for name, row := range quotedRows(t, "docs/monitoring.md", "## Metrics") {
+	for name, row := range quotedRows(t, "docs/5-reference/metrics.md", "## Metrics") {
 		labels := []string{}
 		for label := range strings.SplitSeq(row[1], ",") {
 			if text, ok := quoted(strings.TrimSpace(label)); ok {
@@ -92,7 +92,7 @@ func TestMonitoringPageListsEveryMetric(t *testing.T) {
 		got[name] = labels
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("docs/monitoring.md and the registry differ (-registry +page):\n%s", diff)
+		t.Errorf("docs/5-reference/metrics.md and the registry differ (-registry +page):\n%s", diff)
 	}
 }
 
@@ -111,7 +111,7 @@ func documentedProxy(t *testing.T) *process.Process {
 // logged. A row may end in "..." where the message goes on.
 func TestMonitoringPageQuotesLogLines(t *testing.T) {
 	source := productSource(t)
-	rows := quotedRows(t, "docs/monitoring.md", "## Logs")
+	rows := quotedRows(t, "docs/5-reference/logs.md", "## Logs")
 	logged := regexp.MustCompile(`\.(?:Info|Warn|Error)\(\s*"([^"]+)"`).FindAllStringSubmatch(source, -1)
 	if len(logged) == 0 {
 		t.Fatal("no log line found in the source")
@@ -122,7 +122,7 @@ func TestMonitoringPageQuotesLogLines(t *testing.T) {
 			return m[1] == row || open && strings.HasPrefix(m[1], beginning)
 		}
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(rows)), quotes) {
-			t.Errorf("docs/monitoring.md does not list the log line %q", m[1])
+			t.Errorf("docs/5-reference/logs.md does not list the log line %q", m[1])
 		}
 	}
 	for row := range rows {
@@ -131,7 +131,7 @@ func TestMonitoringPageQuotesLogLines(t *testing.T) {
 			text = `"` + beginning
 		}
 		if !strings.Contains(source, text) {
-			t.Errorf("docs/monitoring.md quotes %q, which nothing logs", row)
+			t.Errorf("docs/5-reference/logs.md quotes %q, which nothing logs", row)
 		}
 	}
 }
@@ -203,7 +203,7 @@ func TestPagesNameVariablesThatExist(t *testing.T) {
 
 // TestArchitectureNamesFilesThatExist, in its picture too, where no link says so.
 func TestArchitectureNamesFilesThatExist(t *testing.T) {
-	names := regexp.MustCompile(`[a-z0-9_/*]+\.(?:go|lua)\b`).FindAllString(doctest.Read(t, "docs/architecture.md"), -1)
+	names := regexp.MustCompile(`[a-z0-9_/*]+\.(?:go|lua)\b`).FindAllString(doctest.Read(t, "docs/6-internals/architecture.md"), -1)
 	if len(names) < 15 {
 		t.Errorf("only %d files are named", len(names))
 	}
@@ -215,7 +215,7 @@ func TestArchitectureNamesFilesThatExist(t *testing.T) {
 			found += len(files)
 		}
 		if found == 0 {
-			t.Errorf("docs/architecture.md names %s, which does not exist", name)
+			t.Errorf("docs/6-internals/architecture.md names %s, which does not exist", name)
 		}
 	}
 }

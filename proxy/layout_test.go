@@ -15,7 +15,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
-// room is a row of the table of rooms in docs/architecture.md.
+// room is a row of the table of rooms in docs/6-internals/architecture.md.
 type room struct {
 	name      string
 	folders   []string
@@ -27,7 +27,7 @@ func documentedRooms(t *testing.T) []room {
 
 	const headRows = 2
 	var rooms []room
-	for _, row := range pageRows(t, "docs/architecture.md", "## Rooms")[headRows:] {
+	for _, row := range pageRows(t, "docs/6-internals/architecture.md", "## Rooms")[headRows:] {
 		folders := strings.ReplaceAll(row[2], "`", "")
 		rooms = append(rooms, room{name: row[0], folders: strings.Split(folders, ", "), mayImport: strings.Split(row[3], ", ")})
 	}
@@ -58,7 +58,7 @@ func TestImportsPointOneWay(t *testing.T) {
 	for name, file := range productFiles(t) {
 		from, found := roomOf(rooms, path.Dir(name))
 		if !found {
-			t.Errorf("%s is in no room of docs/architecture.md", name)
+			t.Errorf("%s is in no room of docs/6-internals/architecture.md", name)
 			continue
 		}
 
@@ -72,7 +72,7 @@ func TestImportsPointOneWay(t *testing.T) {
 			case tree != "proxy" && !within(pkg, tree):
 				t.Errorf("%s imports %s: dedup and forward know neither each other nor proxy", name, pkg)
 			case pkg != "docs" && to.name != from.name && !slices.Contains(from.mayImport, to.name):
-				t.Errorf("%s imports %s, which docs/architecture.md does not allow the room %q", name, pkg, from.name)
+				t.Errorf("%s imports %s, which docs/6-internals/architecture.md does not allow the room %q", name, pkg, from.name)
 			}
 		}
 	}

@@ -18,12 +18,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-var writeReference = flag.Bool("reference.write", false, "write docs/configuration.md instead of comparing it (make reference)")
+var writeReference = flag.Bool("reference.write", false, "write docs/5-reference/configuration.md instead of comparing it (make reference)")
 
 // TestConfigurationPageIsGenerated from the structs: which variables there are, their defaults, and whether one queue can have its
 // own. The words are the page's; those of a new variable begin as the comment of its field.
 func TestConfigurationPageIsGenerated(t *testing.T) {
-	const page = "docs/configuration.md"
+	const page = "docs/5-reference/configuration.md"
 	before := doctest.Read(t, page)
 	after := configurationPage(before, allVariables(), fieldComments(t))
 	if *writeReference {

@@ -13,37 +13,37 @@ image:
 # -- Required: names of the queues to consume (`QUEUES`).
 queues: []
 
-# -- [Bindings](../../docs/rabbitmq.md#bindings) to keep (`RABBITMQ_BIND`), as a list for each queue, such as `{orders: [shop/orders.*]}`.
+# -- [Bindings](../../docs/5-reference/rabbitmq.md#bindings) to keep (`RABBITMQ_BIND`), as a list for each queue, such as `{orders: [shop/orders.*]}`.
 bind: {}
 
-# -- What the service may [publish](../../docs/publishing.md) (`PUBLISH_TO`), such as `shop/orders.*`. If it only publishes, omit `queues`, `forwardUrl` and the store. With `sidecar: plain`, publishing continues for `serviceStopSeconds` after SIGTERM.
+# -- What the service may [publish](../../docs/4-options/publishing.md) (`PUBLISH_TO`), such as `shop/orders.*`. If it only publishes, omit `queues`, `forwardUrl` and the store. With `sidecar: plain`, publishing continues for `serviceStopSeconds` after SIGTERM.
 publishTo: []
 
-# -- The [outbox](../../docs/outbox.md) table (`PUBLISH_TABLE`), such as `outbox`. Needs `publishTo` and `secrets.PUBLISH_TABLE_URL`.
+# -- The [outbox](../../docs/4-options/outbox.md) table (`PUBLISH_TABLE`), such as `outbox`. Needs `publishTo` and `secrets.PUBLISH_TABLE_URL`.
 publishTable: ""
 
 # -- Required: where the messages go (`FORWARD_URL`), for example `http://127.0.0.1:8080/orders`. The service is in the same pod: 127.0.0.1 and the port it listens on.
 forwardUrl: ""
 
-# -- RabbitMQ's management API (`RABBITMQ_MANAGEMENT_URL`), such as `http://rabbitmq:15672`, from which [policies](../../docs/policies.md) are read with the broker's login. A URL with a password belongs in `secrets`.
+# -- RabbitMQ's management API (`RABBITMQ_MANAGEMENT_URL`), such as `http://rabbitmq:15672`, from which [policies](../../docs/5-reference/policies.md) are read with the broker's login. A URL with a password belongs in `secrets`.
 managementUrl: ""
 
 # -- Time limit of one request (`FORWARD_TIMEOUT`). Keep it above the service's own limit. The pod's grace period is derived from it.
 forwardTimeoutSeconds: 60
 
-# -- Statuses that mean success (`FORWARD_STATUS_DONE`). Set `204` once the handler [answers 204 after its commit](../../docs/handlers.md#answer-204-after-the-commit). Empty: any 2xx, even that of a login page.
+# -- Statuses that mean success (`FORWARD_STATUS_DONE`). Set `204` once the handler [answers 204 after its commit](../../docs/1-learn/how-it-works.md#answer-204-after-the-commit). Empty: any 2xx, even that of a login page.
 forwardStatusDone: ""
 
-# -- The service's [health path](../../docs/handlers.md#the-health-path) (`FORWARD_HEALTH_PATH`), such as `/health`. The queues wait while it fails.
+# -- The service's [health path](../../docs/5-reference/http.md#the-health-path) (`FORWARD_HEALTH_PATH`), such as `/health`. The queues wait while it fails.
 forwardHealthPath: ""
 
 # -- Statuses of the health path that mean the service is up (`FORWARD_HEALTH_STATUS`). With `204`, a login or maintenance page holds the queues. Empty: any 2xx.
 forwardHealthStatus: ""
 
-# -- Messages in one request (`FORWARD_BATCH`), if the service understands [batches](../../docs/batches.md). 0 is off.
+# -- Messages in one request (`FORWARD_BATCH`), if the service understands [batches](../../docs/4-options/batches.md). 0 is off.
 forwardBatch: 0
 
-# -- The reply queues that may get the service's answer as a [reply](../../docs/replies.md) (`REPLY_TO`), such as `amq.*`. Set `forwardStatusDone` to `201,204` with it. Empty: no replies.
+# -- The reply queues that may get the service's answer as a [reply](../../docs/2-adopt/replies.md) (`REPLY_TO`), such as `amq.*`. Set `forwardStatusDone` to `201,204` with it. Empty: no replies.
 replyTo: []
 
 # Variables from existing Secrets of the namespace; their text is never in the Deployment. Any secret setting may be added, such as `RABBITMQ_PASSWORD: {name: broker, key: password}`.
@@ -65,7 +65,7 @@ secretsAs: env
 # -- Whole ConfigMaps and Secrets as variables, as in a pod.
 envFrom: []
 
-# -- All other settings, by their names in [configuration.md](../../docs/configuration.md). Numbers and booleans become strings. Settings that have their own chart value are refused.
+# -- All other settings, by their names in [configuration.md](../../docs/5-reference/configuration.md). Numbers and booleans become strings. Settings that have their own chart value are refused.
 env: {}
 
 # Certificates from Secrets of the namespace, mounted as files and read again at each new connection. cert-manager's Secrets fit as they are.

@@ -66,10 +66,10 @@ import (
 //     https://pkg.go.dev/github.com/rabbitmq/amqp091-go#Publishing
 
 // publisherMessage is a message as a library or framework puts it on the wire,
-// and a DEDUP_ID_FROM that finds its ID there. docs/message-ids.md recommends
+// and a DEDUP_ID_FROM that finds its ID there. docs/5-reference/message-ids.md recommends
 // exactly these settings.
 type publisherMessage struct {
-	publisher string // as the first column of the table in docs/message-ids.md
+	publisher string // as the first column of the table in docs/5-reference/message-ids.md
 	from      string
 	envelope  id.Envelope
 	want      string
@@ -309,7 +309,7 @@ func TestPublishersWithoutAnID(t *testing.T) {
 	}
 }
 
-// TestMessageIDsPageRecommendsWhatIsTested holds the table of docs/message-ids.md
+// TestMessageIDsPageRecommendsWhatIsTested holds the table of docs/5-reference/message-ids.md
 // to publisherMessages, publisher by publisher and setting by setting.
 func TestMessageIDsPageRecommendsWhatIsTested(t *testing.T) {
 	want := map[string][]string{}
@@ -325,21 +325,21 @@ func TestMessageIDsPageRecommendsWhatIsTested(t *testing.T) {
 		}
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("docs/message-ids.md and the tests differ (-tests +page):\n%s", diff)
+		t.Errorf("docs/5-reference/message-ids.md and the tests differ (-tests +page):\n%s", diff)
 	}
 }
 
 // documentedSettings reads the rows "publisher | settings | notes"
-// of docs/message-ids.md.
+// of docs/5-reference/message-ids.md.
 func documentedSettings(t *testing.T) map[string][]string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/message-ids.md")
+	page, err := os.ReadFile("../../docs/5-reference/message-ids.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, table, found := strings.Cut(string(page), "| publisher | `DEDUP_ID_FROM` |")
 	if !found {
-		t.Fatal("docs/message-ids.md has no table of publishers")
+		t.Fatal("docs/5-reference/message-ids.md has no table of publishers")
 	}
 	setting := regexp.MustCompile("`([^`]+)`")
 	settings := map[string][]string{}

@@ -161,5 +161,5 @@
  * DRAIN_STOPS_SWEEP (settles): a draining replica stops reading the records of its jobs. The drain never answers.
  *
  * STRICT_DONE (late_done) removes no rule. It shows a limit: a "done" that comes while the retry waits does not prevent it.
- * STRICT_SUCCESS (after_success) removes no rule. It shows the late success, a limit that docs/protocol.md describes.
+ * STRICT_SUCCESS (after_success) removes no rule. It shows the late success, a limit that docs/6-internals/protocol.md describes.
  */

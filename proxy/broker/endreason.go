@@ -3,7 +3,7 @@ package broker
 import "errors"
 
 // EndReason is why a queue's session ended or could not start. It is `why` in session_ends_total, /status and the log,
-// and a row in docs/monitoring.md.
+// and a row in docs/5-reference/metrics.md.
 type EndReason uint8
 
 // The end reasons; endReasons describes each.

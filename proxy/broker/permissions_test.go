@@ -52,7 +52,7 @@ func TestPermissionsCommand(t *testing.T) {
 // TestBrokerPageShowsThePermissions: the documented command is the one that the program prints.
 func TestBrokerPageShowsThePermissions(t *testing.T) {
 	want := NeededGrants(loaded(t)).Command("shop", "orders-sidecar")
-	page := strings.ReplaceAll(doctest.Section(t, "docs/rabbitmq.md", "## Permissions"), "\\\n  ", "")
+	page := strings.ReplaceAll(doctest.Section(t, "docs/5-reference/rabbitmq.md", "## Permissions"), "\\\n  ", "")
 	must.Contain(t, page, want)
 }
 

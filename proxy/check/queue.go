@@ -238,7 +238,7 @@ func (c *queueCheck) checkFederatedDeadLetters() []finding {
 
 	message := "the policy " + policyName + " federates this queue, " +
 		"but the upstream's dead letters stay there and are not counted here"
-	const remedy = "before you retire the upstream broker, shovel its dead letters: see docs/moving.md"
+	const remedy = "before you retire the upstream broker, shovel its dead letters: see docs/4-options/moving.md"
 	return []finding{findingSubject("dead letters "+name).warn(message, remedy)}
 }
 

@@ -80,7 +80,7 @@ func (c *queueCheck) explainDifference(subject findingSubject, name string, diff
 	messages, _, err := broker.CountQueue(c.conn, name, broker.AccessConfigure)
 	if err == nil && messages > 0 {
 		message += fmt.Sprintf(". It holds %d message(s), which may never return by themselves", messages)
-		remedy = "move its messages to " + c.queue.Name + " (docs/moving.md#stranded-retries), and " + remedy
+		remedy = "move its messages to " + c.queue.Name + " (docs/4-options/moving.md#stranded-retries), and " + remedy
 	}
 	return subject.fail(message, remedy)
 }

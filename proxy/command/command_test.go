@@ -46,17 +46,17 @@ func TestEveryCommand(t *testing.T) {
 
 // TestCommandsPageHasEveryCommand, and each of its options in a row for that command or for all.
 func TestCommandsPageHasEveryCommand(t *testing.T) {
-	commands, _, _ := strings.Cut(doctest.Read(t, "docs/commands.md"), "\n## ")
-	options := doctest.Section(t, "docs/commands.md", "## Options")
+	commands, _, _ := strings.Cut(doctest.Read(t, "docs/5-reference/commands.md"), "\n## ")
+	options := doctest.Section(t, "docs/5-reference/commands.md", "## Options")
 	for _, c := range Commands() {
 		if !strings.Contains(commands, "\n| `"+c.Name) {
-			t.Errorf("docs/commands.md does not list %s", c.Name)
+			t.Errorf("docs/5-reference/commands.md does not list %s", c.Name)
 		}
 		flags, _ := c.declareFlags(new(invocation))
 		flags.VisitAll(func(f *flag.Flag) {
 			row := regexp.MustCompile("(?m)^[|] (all|[^|]*`" + c.Name + "`)[^|]*[|][^|]*`--" + f.Name + "[ `]")
 			if !row.MatchString(options) {
-				t.Errorf("docs/commands.md does not list %s --%s", c.Name, f.Name)
+				t.Errorf("docs/5-reference/commands.md does not list %s --%s", c.Name, f.Name)
 			}
 		})
 	}
@@ -64,7 +64,7 @@ func TestCommandsPageHasEveryCommand(t *testing.T) {
 
 // The page has an action's options in a row for it, or for its command.
 func TestEveryAction(t *testing.T) {
-	options := doctest.Section(t, "docs/commands.md", "## Options")
+	options := doctest.Section(t, "docs/5-reference/commands.md", "## Options")
 	for _, a := range deadLettersCommand().actions {
 		words := strings.Fields(a.Name)
 		for _, args := range [][]string{{"help", words[0], words[1]}, {words[0], "--json", words[1], "--help"}} {
@@ -72,11 +72,11 @@ func TestEveryAction(t *testing.T) {
 			must.Equal(t, "exit code", ExitOK, Execute(t.Context(), "test", args, nil, &out, &out))
 			must.Contain(t, out.String(), "usage: rabbitonce "+a.Name+" QUEUE", "Exit code")
 		}
-		must.Contain(t, doctest.Read(t, "docs/dead-letters.md"), "`"+words[1]+"`")
+		must.Contain(t, doctest.Read(t, "docs/3-run/dead-letters.md"), "`"+words[1]+"`")
 		flags, _ := a.declareFlags(new(invocation))
 		flags.VisitAll(func(f *flag.Flag) {
 			if !regexp.MustCompile("(?m)^[|] (all|[^|]*`dead-letters( " + words[1] + ")?`)[^|]*[|][^|]*`--" + f.Name + "[ `]").MatchString(options) {
-				t.Errorf("docs/commands.md does not list %s --%s", a.Name, f.Name)
+				t.Errorf("docs/5-reference/commands.md does not list %s --%s", a.Name, f.Name)
 			}
 		})
 	}

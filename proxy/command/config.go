@@ -46,7 +46,7 @@ func printSettings(c *invocation, settings []config.Setting) error {
 	return nil
 }
 
-// headingsBySetting returns, for the name of each setting, its heading in docs/configuration.md.
+// headingsBySetting returns, for the name of each setting, its heading in docs/5-reference/configuration.md.
 func headingsBySetting() map[string]string {
 	headings := map[string]string{}
 	for section := range strings.SplitSeq(docs.Configuration, "\n## ") {

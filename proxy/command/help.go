@@ -35,7 +35,7 @@ Then check them, and run:
 Each message needs a unique message_id. If its ID is elsewhere, set
 DEDUP_ID_FROM. Let your handler answer 204 after its commit, and set
 FORWARD_STATUS_DONE=204 so that a login page cannot pass for a success.
-The manual begins at README.md, and has a recipe for each framework.
+The manual begins at docs/README.md, and has a recipe for each framework.
 
 `
 
@@ -226,5 +226,5 @@ func settingHelp(setting config.Setting) string {
 		help += row("set to", override.Value+" by "+override.By)
 	}
 
-	return help + "\nIn the manual: configuration.md, \"" + headingsBySetting()[setting.Name] + "\"\n"
+	return help + "\nIn the manual: docs/5-reference/configuration.md, \"" + headingsBySetting()[setting.Name] + "\"\n"
 }

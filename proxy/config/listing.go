@@ -30,13 +30,13 @@ type SetValue struct {
 }
 
 var (
-	// SettingRow matches a row of docs/configuration.md: name, default, meaning, per queue.
+	// SettingRow matches a row of docs/5-reference/configuration.md: name, default, meaning, per queue.
 	SettingRow       = regexp.MustCompile("(?m)^\\| `([A-Z][A-Z0-9_]+)` \\| (.*) \\| (.*) \\| (yes|no) \\|$")
 	markdownLink     = regexp.MustCompile(`\[([^\]]+)\]\([^)]+\)`)
 	markdownEmphasis = strings.NewReplacer("`", "", "**", "")
 )
 
-// ListSettings returns the settings in the order and with the descriptions of docs/configuration.md, and with their
+// ListSettings returns the settings in the order and with the descriptions of docs/5-reference/configuration.md, and with their
 // values in environ. With onlySet, it leaves out the settings that have no value there.
 func ListSettings(environ []string, onlySet bool) []Setting {
 	const allQueues = ""

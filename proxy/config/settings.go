@@ -30,7 +30,7 @@ import (
 //     NAME_FILE, RABBITONCE_NAME and, in the right column, QUEUE_<QUEUE>_NAME then work without more code. A secret
 //     has the type secure.Secret; a value with its own syntax has an EnvDecode method (values.go). Derived values of
 //     a queue are set in queue.go, and rules that span queues are in load.go.
-//  2. Run `make reference`. It adds a row to docs/configuration.md, which is also what `rabbitonce config` prints.
+//  2. Run `make reference`. It adds a row to docs/5-reference/configuration.md, which is also what `rabbitonce config` prints.
 //  3. The chart passes any setting through its `env` map. For a value of its own, edit values.yaml,
 //     values.schema.json and templates/_env.tpl in charts/rabbitonce-library.
 

@@ -16,5 +16,5 @@
 // FORWARD_ON_UNKNOWN. A Tracker notices silence only to announce it (silence.go) and free the job's slot (outcome.go).
 // So if the service restarts together with this process, its dead jobs count as running until they fall silent.
 //
-// [Tracker.Run] owns all goroutines. See docs/long-work.md for the service's side.
+// [Tracker.Run] owns all goroutines. See docs/4-options/long-work.md for the service's side.
 package jobs

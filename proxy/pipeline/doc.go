@@ -10,7 +10,7 @@
 //
 // A delivery leaves its queue only after the service answered done, or its ID was already recorded as done, or the
 // broker confirmed a copy in the dead-letter queue or a wait queue, or it was rejected under DEADLETTER_MODE=reject.
-// See docs/guarantees.md.
+// See docs/5-reference/guarantees.md.
 //
 // # Goroutines
 //

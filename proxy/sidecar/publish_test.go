@@ -167,7 +167,7 @@ func TestPublishWaitsForMemoryWithinTheTimeout(t *testing.T) {
 }
 
 func TestPublishAnswersAreDocumented(t *testing.T) {
-	page := doctest.Read(t, "docs/publishing.md")
+	page := doctest.Read(t, "docs/4-options/publishing.md")
 	for reason := range answers {
 		w := post(publishingTo(func(context.Context, *outbound.Message) *outbound.Failure { return outbound.Failf(reason, "why") }))
 		_, published, _ := strings.Cut(w.Body.String(), `"published":"`)

@@ -8,7 +8,7 @@ import (
 // ConditionMissingIDChosen names the condition of a queue that forwards messages without an ID because it is set to.
 const ConditionMissingIDChosen = "missing-id-chosen"
 
-// idProblemShownFor covers the day of observing that docs/migration.md advises, so that one nightly message is noticed.
+// idProblemShownFor covers the day of observing that docs/2-adopt/migration.md advises, so that one nightly message is noticed.
 const idProblemShownFor = 24 * time.Hour
 
 // WithoutID describes the messages that a queue has forwarded without an ID, and therefore without deduplication.

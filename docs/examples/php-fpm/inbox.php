@@ -1,5 +1,5 @@
 <?php
-// Stores each order once, in MariaDB or MySQL. It needs the table processed_messages of docs/handlers.md, and:
+// Stores each order once, in MariaDB or MySQL. It needs the table processed_messages of docs/2-adopt/handler.md, and:
 // CREATE TABLE orders (body text NOT NULL) ENGINE=InnoDB;
 // Run rabbitonce with FORWARD_STATUS_DONE=204.
 ob_start(); // otherwise any output, even a warning, sends the status too early

@@ -1,5 +1,5 @@
 // Computes in an amqplib consumer the Idempotency-Key that rabbitonce sends, so that both can share an inbox.
-// For a key of over 512 bytes, see docs/handlers.md.
+// For a key of over 512 bytes, see docs/5-reference/http.md.
 import { createHash } from 'node:crypto';
 
 /** @typedef {import('amqplib').Message} Message */

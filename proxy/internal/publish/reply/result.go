@@ -6,7 +6,7 @@ import (
 	"rabbitonce/proxy/outbound"
 )
 
-// Result says what became of a reply. It is a log value and a metric label, and docs/replies.md lists it.
+// Result says what became of a reply. It is a log value and a metric label, and docs/2-adopt/replies.md lists it.
 type Result string
 
 // The results.

@@ -6,4 +6,4 @@ const ChangesOnReturn = "consumers other than rabbitonce get a retried or redriv
 	"with the queue's name as routing key, " +
 	"and without its exchange, CC, expiration, user-id and earlier x-death. " +
 	"That matters if they dispatch by key, check the sender, " +
-	"count retries or rely on expiry: see docs/rabbitmq.md#messages-that-come-back"
+	"count retries or rely on expiry: see docs/5-reference/rabbitmq.md#messages-that-come-back"

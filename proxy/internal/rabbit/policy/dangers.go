@@ -23,7 +23,7 @@ const (
 const overflowCaution = ". Setting overflow to reject-publish helps only if every publisher uses confirms and resends, " +
 	"which a dead-letter exchange normally does not"
 
-// dangerFinder collects the dangers of one queue under one set of rules. The table in docs/policies.md lists them.
+// dangerFinder collects the dangers of one queue under one set of rules. The table in docs/5-reference/policies.md lists them.
 // Its check methods add to found, and its advise methods return the text of a remedy.
 type dangerFinder struct {
 	queue   queueRules

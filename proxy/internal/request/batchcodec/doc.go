@@ -1,4 +1,4 @@
-// Package batchcodec sends messages as one JSON list, and reads the outcome of each from the answer. docs/batches.md
+// Package batchcodec sends messages as one JSON list, and reads the outcome of each from the answer. docs/4-options/batches.md
 // has the format.
 //
 // Only the list says that a message is done: a handler that knows nothing of batches answers 200 too. A status does not

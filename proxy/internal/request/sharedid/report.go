@@ -86,5 +86,5 @@ func (r *Report) Remedy() string {
 		text += "Then run rabbitonce redrive QUEUE --reason conflict to do their work. " +
 			"Before that, discard the dead letters that are only resends of an event."
 	}
-	return text + " Read docs/message-ids.md#shared-ids first."
+	return text + " Read docs/5-reference/message-ids.md#shared-ids first."
 }

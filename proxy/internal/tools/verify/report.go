@@ -190,7 +190,7 @@ func (r *Report) Summary() string {
 	fmt.Fprintf(&out, "\n%s\n", r.verdict())
 	if len(r.Problems) > 0 {
 		out.WriteString("A key is a message's ID, which the handler gets in the header Idempotency-Key. " +
-			"See docs/verify.md.\n")
+			"See docs/2-adopt/verify.md.\n")
 	}
 	out.WriteString("verify sees only this database: not remote calls, mail, files or other databases.\n")
 	return out.String()

@@ -53,7 +53,7 @@ func TestEachCauseIsReportedOnce(t *testing.T) {
 }
 
 func TestPageHasEveryTrial(t *testing.T) {
-	page := doctest.Section(t, "docs/verify.md", "## The trials")
+	page := doctest.Section(t, "docs/2-adopt/verify.md", "## The trials")
 	for _, name := range TrialNames() {
 		must.Contain(t, page, "\n| `"+name+"` |")
 	}

@@ -245,7 +245,7 @@ func (t *Telemetry) RecordLost(m *message.Message) {
 	t.log.Warn("the record of a retried message is gone: duplicates of finished messages may be processed again",
 		"id", m.LogID(),
 		"hint", "if the queue has moved to another vhost or name, set DEDUP_CONSUMER to the old {vhost}/{queue}, "+
-			"and keep the store and DEDUP_PREFIX: see docs/moving.md. Otherwise the store has lost the record")
+			"and keep the store and DEDUP_PREFIX: see docs/4-options/moving.md. Otherwise the store has lost the record")
 }
 
 // Retrying logs that an attempt will be repeated after delay. It logs at most one line in ten seconds.

@@ -1,6 +1,6 @@
 // Command bench measures the throughput, latency, CPU and memory of rabbitonce.
 //
-// Run it with `make bench`. docs/performance.md has the latest results and explains them. Absolute figures vary by machine,
+// Run it with `make bench`. docs/5-reference/performance.md has the latest results and explains them. Absolute figures vary by machine,
 // so two reference consumers run alongside: the baseline has no deduplication, and the floor has the cheapest possible
 // deduplication, without error handling.
 //

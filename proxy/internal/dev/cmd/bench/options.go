@@ -34,7 +34,7 @@ func parseOptions(args []string, getenv func(string) string, complaints io.Write
 	flags.StringVar(&o.program, "program", "", "rabbitonce `binary` to measure, instead of one that is built")
 	flags.BoolVar(&o.strict, "strict", false, "exit with 1 when a bound is missed")
 	flags.BoolVar(&o.record, "record", false, "write what was measured into the page")
-	flags.StringVar(&o.docs, "docs", "docs", "`folder` of the page")
+	flags.StringVar(&o.docs, "docs", "docs/5-reference", "`folder` of the page")
 	flags.BoolVar(&o.list, "list", false, "list the scenarios")
 	flags.Usage = func() {
 		_, _ = fmt.Fprint(complaints, "usage: bench [flags]\n\nRABBITMQ_URL and REDIS_URL name servers to use; without them it starts throwaway ones.\n\n")

@@ -59,7 +59,7 @@ func TestScenariosMakeSense(t *testing.T) {
 			}
 		}
 		for _, st := range s.steps {
-			// More would be lowered by rabbitonce: see PREFETCH in docs/configuration.md.
+			// More would be lowered by rabbitonce: see PREFETCH in docs/5-reference/configuration.md.
 			if st.load.prefetch > 15*st.load.concurrency {
 				t.Errorf("%s %s: prefetch %d is too much for concurrency %d", s.name, st.label, st.load.prefetch, st.load.concurrency)
 			}

@@ -1,6 +1,6 @@
 package main
 
-// outcome is what a session found out about a scenario. It is what is kept in docs/benchmarks.json.
+// outcome is what a session found out about a scenario. It is what is kept in docs/5-reference/benchmarks.json.
 type outcome struct {
 	Name     string        `json:"name"`
 	Machine  string        `json:"machine"`

@@ -79,9 +79,9 @@ func TestPageWithoutMarkersIsLeftAlone(t *testing.T) {
 }
 
 func TestPageShowsTheRecordedFigures(t *testing.T) {
-	page, err := os.ReadFile(testkit.RepositoryPath("docs/" + pageFile))
+	page, err := os.ReadFile(testkit.RepositoryPath("docs/5-reference/" + pageFile))
 	must.Succeed(t, err)
-	recorded, err := readOutcomes(testkit.RepositoryPath("docs/" + figureFile))
+	recorded, err := readOutcomes(testkit.RepositoryPath("docs/5-reference/" + figureFile))
 	must.Succeed(t, err)
 	want, err := replaceGenerated(string(page), generated(recorded))
 	must.Succeed(t, err)

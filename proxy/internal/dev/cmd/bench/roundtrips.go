@@ -76,7 +76,7 @@ func roundTripStep(dialect testkit.Dialect, roundTrip time.Duration, concurrency
 // wave returns how many messages the queue works on at a time.
 func (l load) wave() int { return l.concurrency * max(l.batch, 1) }
 
-// storeLimit returns the messages a second that the formula in docs/sizing.md allows, but at most machineLimit.
+// storeLimit returns the messages a second that the formula in docs/5-reference/sizing.md allows, but at most machineLimit.
 func (l load) storeLimit() float64 {
 	claimTime := l.roundTrip
 	if l.sql.dialect != "" {

@@ -73,7 +73,7 @@ func (s *session) startServers(ctx context.Context) error {
 	s.say("preparing RabbitMQ, Redis and rabbitonce ...")
 	err := s.servers.Start(ctx, testkit.ServersOptions{
 		BrokerURL: s.brokerURL, RedisURL: s.redisURL, SkipBuild: s.program != "", Release: true,
-		// Sync every second, as docs/stores.md advises, and never rewrite the file in the middle of a run.
+		// Sync every second, as docs/5-reference/stores.md advises, and never rewrite the file in the middle of a run.
 		Redis: testkit.RedisOptions{Args: []string{"--appendfsync", "everysec", "--auto-aof-rewrite-percentage", "0"}},
 	})
 	s.binary = s.program

@@ -1,6 +1,6 @@
 // Command compare runs rabbitonce and three hand-written consumers through the same failures.
 //
-// Run it with `make compare`. It produces the table in docs/comparison.md, which shows whether an order was processed once,
+// Run it with `make compare`. It produces the table in docs/1-learn/comparison.md, which shows whether an order was processed once,
 // processed twice, lost, or left for an operator.
 //
 // The contenders (contenders.go) are the plain consumer, two common ways to add deduplication to it (consumer.go), and

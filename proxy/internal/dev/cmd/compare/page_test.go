@@ -10,7 +10,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
-// TestPageShowsThisTable holds docs/comparison.md to the troubles and contenders here. That its cells are right is for make compare to say.
+// TestPageShowsThisTable holds docs/1-learn/comparison.md to the troubles and contenders here. That its cells are right is for make compare to say.
 func TestPageShowsThisTable(t *testing.T) {
 	page, err := os.ReadFile(testkit.RepositoryPath(pagePath))
 	must.Succeed(t, err)

@@ -26,7 +26,7 @@ var mishaps = []string{lost, twice, byHand}
 
 const mishapsHead = "| method | lost in | done twice in | left to an operator in |\n|---|---|---|---|\n"
 
-// markdown is the table as docs/comparison.md has it: the troubles as a numbered list, and a line for each contender with the
+// markdown is the table as docs/1-learn/comparison.md has it: the troubles as a numbered list, and a line for each contender with the
 // numbers of its mishaps. A column for each contender would be too wide for a page.
 func (t table) markdown() string {
 	var b strings.Builder
@@ -52,7 +52,7 @@ func (t table) markdown() string {
 
 // The table stands between these lines of the page.
 const (
-	pagePath  = "docs/comparison.md"
+	pagePath  = "docs/1-learn/comparison.md"
 	pageBegin = "<!-- make compare COMPARE_RECORD=1 writes this table -->\n"
 	pageEnd   = "<!-- end of the table -->\n"
 )

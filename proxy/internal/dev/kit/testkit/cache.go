@@ -26,7 +26,7 @@ var readInputs = sync.OnceValue(func() error {
 
 	// The cache keeps the size and time of each file in a folder that was listed.
 	tooling := RepositoryPath("proxy/internal/dev")
-	for _, source := range []string{"main.go", "go.mod", "go.sum", "dedup", "forward", "proxy", "docs/docs.go", "docs/configuration.md"} {
+	for _, source := range []string{"main.go", "go.mod", "go.sum", "dedup", "forward", "proxy", "docs/docs.go", "docs/5-reference/configuration.md"} {
 		err := filepath.WalkDir(RepositoryPath(source), func(path string, _ fs.DirEntry, err error) error {
 			if path == tooling {
 				return filepath.SkipDir

@@ -33,7 +33,7 @@ type Databases struct {
 	inboxes  int
 }
 
-// Inbox is a database with the table processed_messages. ReaderName has only the rights that docs/table.md grants.
+// Inbox is a database with the table processed_messages. ReaderName has only the rights that docs/4-options/table.md grants.
 type Inbox struct {
 	Dialect    Dialect
 	Addr, Name string

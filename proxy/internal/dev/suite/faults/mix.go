@@ -70,7 +70,7 @@ func (m mix) declareSource(server *testkit.Broker, client *testkit.Client, queue
 	if err != nil {
 		return err
 	}
-	if !strings.HasPrefix(version, "RabbitMQ 3.") { // as docs/ordering.md requires
+	if !strings.HasPrefix(version, "RabbitMQ 3.") { // as docs/4-options/ordering.md requires
 		arguments["x-delivery-limit"] = -1
 	}
 	return client.DeclareQuorum(queue, arguments)

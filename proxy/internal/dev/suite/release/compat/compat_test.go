@@ -41,7 +41,7 @@ func TestNewPackagesAreInternal(t *testing.T) {
 
 	for _, folder := range parseTree(t, os.DirFS(root)).public() {
 		if !slices.Contains(allowed, folder) {
-			t.Errorf("%s is a new public package: move it below an internal folder (docs/architecture.md)", folder)
+			t.Errorf("%s is a new public package: move it below an internal folder (docs/6-internals/architecture.md)", folder)
 		}
 	}
 }

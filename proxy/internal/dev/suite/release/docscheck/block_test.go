@@ -70,7 +70,7 @@ func TestBlocks(t *testing.T) {
 
 func TestKubernetesPageQuotesTheExample(t *testing.T) {
 	podSpec := strings.ReplaceAll(doctest.Read(t, "docs/examples/deployment.yaml"), "\n      ", "\n")
-	if shown := pages(t)["docs/kubernetes.md"][0]; !strings.HasSuffix(podSpec, shown.text) {
+	if shown := pages(t)["docs/3-run/kubernetes.md"][0]; !strings.HasSuffix(podSpec, shown.text) {
 		t.Errorf("%s differs from the pod spec in docs/examples/deployment.yaml", shown.place())
 	}
 }

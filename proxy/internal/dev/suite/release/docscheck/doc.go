@@ -3,7 +3,7 @@
 // Run it with `make docs-check`. The tests have their own network and hosts file (world_test.go), so the standard ports are
 // free and names such as rabbitmq, BROKER and POD resolve locally. Each code block runs unchanged in bash.
 //
-// docs/quickstart.md runs from top to bottom in a copy of the repository, and must produce the output that it shows
+// docs/1-learn/quickstart.md runs from top to bottom in a copy of the repository, and must produce the output that it shows
 // (tutorial_test.go). Blocks of other pages run one by one against a running rabbitonce that has succeeded and dead-lettered
 // messages (setup_test.go). There, kubectl and make are fakes (standins_test.go).
 //
@@ -22,7 +22,7 @@
 //
 //	<!-- docs-check: in the console, open QUEUE and ID, and send the body TEXT -->
 //
-// The transcript of docs/dead-letters.md runs on dead letters that are made for it (mending_test.go):
+// The transcript of docs/3-run/dead-letters.md runs on dead letters that are made for it (mending_test.go):
 //
 //	<!-- docs-check: with the forty dead letters -->
 //

@@ -28,7 +28,7 @@ const mendingMark = "with the forty dead letters"
 // timestamp differs between the page and a run.
 var timestamp = regexp.MustCompile(`\d{4}-?\d\d-?\d\dT[\d:.]+Z`)
 
-// testMending makes the forty dead letters of docs/dead-letters.md, types the page's commands, and wants the output that it shows.
+// testMending makes the forty dead letters of docs/3-run/dead-letters.md, types the page's commands, and wants the output that it shows.
 func testMending(t *testing.T, s *manualSetup, page []block) {
 	var knowsCustomers atomic.Bool
 	var done atomic.Int32

@@ -24,7 +24,7 @@ import (
 // copiesWithin is how many messages later the last copy of a message comes: less than a stage has.
 const copiesWithin, stage = 40, 100
 
-// testMigration switches with the settings of docs/migration.md and rolls back, as a team that removes its duplicate check in between.
+// testMigration switches with the settings of docs/2-adopt/migration.md and rolls back, as a team that removes its duplicate check in between.
 // Every message must be processed once, by either consumer. Package rollouts runs the page's commands and PHP.
 // Catches: a stage that loses messages in flight, records of observe that do not count afterwards.
 func testMigration(t *testing.T, s *manualSetup, page []block) {
@@ -76,7 +76,7 @@ func migrationSettings(t *testing.T, page []block) map[string]string {
 			return settings
 		}
 	}
-	t.Fatal("docs/migration.md shows no settings with DEDUP_MODE=observe")
+	t.Fatal("docs/2-adopt/migration.md shows no settings with DEDUP_MODE=observe")
 	return nil
 }
 

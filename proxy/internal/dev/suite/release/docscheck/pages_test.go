@@ -19,14 +19,14 @@ import (
 )
 
 // followed is the page that is read from top to bottom, by TestQuickstart.
-const followed = "docs/quickstart.md"
+const followed = "docs/1-learn/quickstart.md"
 
 // TestPages runs what pages show beside a broker, a Redis and a service.
 func TestPages(t *testing.T) {
 	s := startManualSetup(t)
 	all := pages(t)
-	t.Run("mending", func(t *testing.T) { testMending(t, s, all["docs/dead-letters.md"]) })
-	t.Run("migration", func(t *testing.T) { testMigration(t, s, all["docs/migration.md"]) })
+	t.Run("mending", func(t *testing.T) { testMending(t, s, all["docs/3-run/dead-letters.md"]) })
+	t.Run("migration", func(t *testing.T) { testMigration(t, s, all["docs/2-adopt/migration.md"]) })
 	t.Run("blocks", func(t *testing.T) {
 		env := s.startWork(t)
 		defer s.underUsersPolicy(t)()
@@ -51,7 +51,7 @@ func (s *manualSetup) try(t *testing.T, b block, env map[string]string) {
 	if b.mark == mendingMark {
 		return // testMending runs it
 	}
-	if strings.HasPrefix(b.page, "docs/recipes/") {
+	if strings.HasPrefix(b.page, "docs/2-adopt/recipes/") {
 		leaveOut(b.place(), "make examples and make e2e run the recipes")
 		return
 	}

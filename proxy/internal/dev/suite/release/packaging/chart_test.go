@@ -125,7 +125,7 @@ func TestPolicyFixesNoUser(t *testing.T) {
 }
 
 func TestTheMeshAnnotationsLetProbesReachTheSidecar(t *testing.T) {
-	_, section, _ := strings.Cut(doctest.Read(t, "docs/kubernetes.md"), "## With a service mesh")
+	_, section, _ := strings.Cut(doctest.Read(t, "docs/3-run/kubernetes.md"), "## With a service mesh")
 	_, block, _ := strings.Cut(section, "```yaml\n")
 	block, _, _ = strings.Cut(block, "```")
 

@@ -29,6 +29,6 @@ func (s settings) checkName(t *testing.T, where, name string) {
 	_, plain := s[name]
 	_, secretFile := s[strings.TrimSuffix(name, "_FILE")]
 	if !plain && !secretFile && !runtimeNames[name] {
-		t.Errorf("%s sets %s, which docs/configuration.md does not describe", where, name)
+		t.Errorf("%s sets %s, which docs/5-reference/configuration.md does not describe", where, name)
 	}
 }

@@ -29,9 +29,9 @@ func TestStatementsOfTheManual(t *testing.T) {
 		s.exec("CREATE DATABASE orders")
 		s.inbox.Name = "orders"
 		s.url = s.inbox.ReaderURL(s.inbox.Addr)
-		definition, transaction, _ := strings.Cut(s.manual("docs/handlers.md", "## Using the key"), "\n\n")
+		definition, transaction, _ := strings.Cut(s.manual("docs/2-adopt/handler.md", "## Using the key"), "\n\n")
 		s.exec(definition)
-		s.exec(s.manual("docs/table.md", "## Requirements"))
+		s.exec(s.manual("docs/4-options/table.md", "## Requirements"))
 		s.passes()
 
 		store := func(key, queue string) error {
@@ -52,7 +52,7 @@ func TestStatementsOfTheManual(t *testing.T) {
 		s.rejects(insert("order-1"))
 
 		s.exec("UPDATE processed_messages SET processed_at = '2020-01-01' WHERE message_id = 'order-1'")
-		s.exec(s.manual("docs/handlers.md", "### Deleting old keys"))
+		s.exec(s.manual("docs/2-adopt/handler.md", "### Deleting old keys"))
 		s.finds("order-1", table.NotDone)
 		s.finds("ORDER-1", table.Done)
 	})

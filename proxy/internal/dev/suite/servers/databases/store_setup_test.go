@@ -220,7 +220,7 @@ func TestStoreIsCreatedBySeveralAtOnce(t *testing.T) {
 
 func TestStoreIsCreatedByTheSQLOfTheManual(t *testing.T) {
 	onBoth(t, func(s *inboxTest) {
-		s.exec(s.manual("docs/sql-store.md", "## The table"))
+		s.exec(s.manual("docs/4-options/sql-store.md", "## The table"))
 		must.Contain(s, s.createStore(0), "exists and is ready")
 		must.Omit(s, s.checkStore(), "fail store", "sweep")
 	})

@@ -127,7 +127,7 @@ func TestAdvisedDeletionSparesOtherBodies(t *testing.T) {
 	if advised == nil {
 		t.Fatal("inspect does not say how to finish it")
 	}
-	must.Contain(t, doctest.Read(t, "docs/dead-letters.md"), strings.NewReplacer(d.Queue, "QUEUE", "--id x", "--id ID").Replace(advised[0]))
+	must.Contain(t, doctest.Read(t, "docs/3-run/dead-letters.md"), strings.NewReplacer(d.Queue, "QUEUE", "--id x", "--id ID").Replace(advised[0]))
 	for _, want := range []string{"marked as done: 1", "no dead letter is selected"} { // the second time it must find nothing else
 		d.Paste(nil, "echo y | "+advised[1], want)
 	}

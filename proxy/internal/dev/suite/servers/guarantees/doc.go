@@ -1,4 +1,4 @@
-// Package guarantees shows each guarantee of docs/guarantees.md, and each point at which a replica can be killed, with the built
+// Package guarantees shows each guarantee of docs/5-reference/guarantees.md, and each point at which a replica can be killed, with the built
 // binary on one real RabbitMQ and one real Redis. It is part of `make test`.
 //
 // A test's name begins with its guarantee. G9 has no test of its own: a test changes a default only to shorten a wait, to choose

@@ -92,7 +92,7 @@ func (r recipe) assemble(t *testing.T) string {
 	dir := t.TempDir()
 	must.Succeed(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", strings.ToLower(r.name)))))
 
-	section := doctest.Section(t, "docs/outbox-orms.md", "## "+r.name)
+	section := doctest.Section(t, "docs/4-options/outbox-orms.md", "## "+r.name)
 	blocks := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(section, -1)
 	must.Equal(t, "code blocks", len(r.files), len(blocks))
 

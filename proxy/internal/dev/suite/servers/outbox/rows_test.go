@@ -128,7 +128,7 @@ func TestBadRowsStopNoOthers(t *testing.T) {
 // block returns the code in a language under a heading of the manual.
 func block(t *testing.T, heading, language string) string {
 	t.Helper()
-	m := regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(doctest.Section(t, "docs/outbox.md", heading))
+	m := regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(doctest.Section(t, "docs/4-options/outbox.md", heading))
 	if m == nil {
 		t.Fatalf("no %s under %s", language, heading)
 	}

@@ -115,7 +115,7 @@ func TestIgnoredHeadersAreLoggedOnce(t *testing.T) {
 
 func TestJSONBRewritesAPayloadAsTheManualSays(t *testing.T) {
 	t.Parallel()
-	must.Contain(t, doctest.Section(t, "docs/outbox.md", "## Publish"), "`jsonb`")
+	must.Contain(t, doctest.Section(t, "docs/4-options/outbox.md", "## Publish"), "`jsonb`")
 	const written = `{"zeta":1,"e":1e3}`
 	for kind, want := range map[string]string{"json": written, "jsonb": `{"e": 1000, "zeta": 1}`} {
 		s := newShop(t, &databases, testkit.PostgreSQL).withOutbox()

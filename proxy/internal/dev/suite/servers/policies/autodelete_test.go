@@ -131,7 +131,7 @@ func TestCheckFindsAForgottenConsumer(t *testing.T) {
 	r.WaitConsuming()
 	cancel := l.AMQP.Barrier(testkit.ToClient, testkit.AMQPMethod(60, 30))
 	d.Must(d.Client.Delete(d.Queue))
-	d.Must(cancel.Wait(d.Ctx)) // RabbitMQ 3.10 sends none if the queue is back at once: see docs/guarantees.md
+	d.Must(cancel.Wait(d.Ctx)) // RabbitMQ 3.10 sends none if the queue is back at once: see docs/5-reference/guarantees.md
 	d.Declare(d.Queue)
 	cancel.Swallow()
 	checkSays(r, "none", 1, "the broker has none")
@@ -151,8 +151,8 @@ func TestDeclaredQueueIsExplained(t *testing.T) {
 		t.Fatal("the broker accepted another declaration")
 	}
 	reason, _, _ := strings.Cut(refusal.Reason, " '")
-	must.Contain(t, doctest.Read(t, "docs/message-ids.md"), fmt.Sprint(refusal.Code, " ", reason))
-	must.Contain(t, doctest.Read(t, "docs/quickstart.md"), "x-queue-type: quorum")
+	must.Contain(t, doctest.Read(t, "docs/5-reference/message-ids.md"), fmt.Sprint(refusal.Code, " ", reason))
+	must.Contain(t, doctest.Read(t, "docs/1-learn/quickstart.md"), "x-queue-type: quorum")
 	d.Must(d.Client.DeclareQuorum(d.Queue, nil))
 }
 

@@ -11,7 +11,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
-// TestWhatABrokerCounts holds docs/rabbitmq.md, and what the program builds on, to the broker: how the ways in which a message comes back
+// TestWhatABrokerCounts holds docs/5-reference/rabbitmq.md, and what the program builds on, to the broker: how the ways in which a message comes back
 // show in its headers. It is about RabbitMQ alone.
 func TestWhatABrokerCounts(t *testing.T) {
 	t.Parallel()

@@ -41,7 +41,7 @@ func TestARefreshReturnsNoDeadLetter(t *testing.T) {
 			} else {
 				d.Outage(shortExpiry / 2)
 				d.Must(d.Client.Delete(d.Dead))
-				d.Outage(time.Second) // see docs/guarantees.md
+				d.Outage(time.Second) // see docs/5-reference/guarantees.md
 				d.Must(d.Client.DeclareQuorum(d.Dead, nil))
 				d.PublishDeadLetters("a", "b", "c")
 			}

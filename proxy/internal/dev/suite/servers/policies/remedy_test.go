@@ -109,7 +109,7 @@ func TestAnAdvisedPolicyYieldsToTheUsersOwn(t *testing.T) {
 		t.Errorf("check still advises %s", again)
 	}
 	underPolicy(d, "$", fixture.Object{"dead-letter-exchange": "amq.fanout"})
-	_, manual, _ := strings.Cut(doctest.Read(t, "docs/policies.md"), "```sh\n")
+	_, manual, _ := strings.Cut(doctest.Read(t, "docs/5-reference/policies.md"), "```sh\n")
 	manual, _, _ = strings.Cut(manual, "```")
 	must.Contain(t, follow(d, manual), d.Queue+"\t"+d.Queue, "amq.fanout") // the user's policy is in force
 }

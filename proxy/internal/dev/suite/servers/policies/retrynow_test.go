@@ -182,7 +182,7 @@ func TestRetryNowNamesTheMissingPermission(t *testing.T) {
 	s.Answered("failed-0")
 }
 
-// The steps are those of docs/operations.md#cancel-a-wrong-batch.
+// The steps are those of docs/3-run/operations.md#cancel-a-wrong-batch.
 func TestCancellingAWrongBatch(t *testing.T) {
 	t.Parallel()
 	wrong := fixture.IDs("failed-wrong", 50)

@@ -101,7 +101,7 @@ func wantDocumentedChanges(t *testing.T, way string, before, after map[string]an
 	maps.Copy(changed, after)
 	maps.DeleteFunc(changed, func(name string, _ any) bool { return reflect.DeepEqual(before[name], after[name]) })
 
-	for row := range strings.Lines(doctest.Section(t, "docs/rabbitmq.md", "## Messages that come back")) {
+	for row := range strings.Lines(doctest.Section(t, "docs/5-reference/rabbitmq.md", "## Messages that come back")) {
 		cells := strings.Split(row, "|")
 		if !strings.HasPrefix(row, "| `") || !strings.Contains(cells[2], way) {
 			continue

@@ -21,7 +21,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
-const migrationPage = "docs/migration.md"
+const migrationPage = "docs/2-adopt/migration.md"
 
 // migrationGuide hands out the blocks of the page in their order, with the test's names and addresses.
 type migrationGuide struct {
@@ -199,7 +199,7 @@ func (p *phpShop) write(name, text string) {
 
 // writeFromRecipe saves the code that the recipe for plain PHP shows under a heading.
 func (p *phpShop) writeFromRecipe(name, heading string) {
-	_, code, _ := strings.Cut(doctest.Section(p.deployment, "docs/recipes/php.md", heading), "```php\n")
+	_, code, _ := strings.Cut(doctest.Section(p.deployment, "docs/2-adopt/recipes/php.md", heading), "```php\n")
 	code, _, _ = strings.Cut(code, "```")
 	p.write(name, "<?php\n"+code)
 }

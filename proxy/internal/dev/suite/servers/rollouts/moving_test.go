@@ -22,9 +22,9 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
-const movingPage = "docs/moving.md"
+const movingPage = "docs/4-options/moving.md"
 
-// brokerMove follows docs/moving.md. The deployment's broker is the old one.
+// brokerMove follows docs/4-options/moving.md. The deployment's broker is the old one.
 type brokerMove struct {
 	*fixture.Deployment
 
@@ -237,7 +237,7 @@ func (m *brokerMove) freeStrandedRetries() {
 	m.publishToTarget(waitQueue, stranded...)
 
 	must.Contain(m.T, m.shell("! rabbitonce check"),
-		"It holds 8 message(s)", "move its messages to orders (docs/moving.md#stranded-retries)")
+		"It holds 8 message(s)", "move its messages to orders (docs/4-options/moving.md#stranded-retries)")
 
 	m.follow("## Stranded retries")
 	m.Answered(stranded...)

@@ -58,7 +58,7 @@ func (c publishingClient) process(d *fixture.Deployment, code string) *exec.Cmd 
 
 // publishingExample returns the manual's example, for the deployment's exchange at this address.
 func publishingExample(d *fixture.Deployment, language, address string) *exec.Cmd {
-	_, code, _ := strings.Cut(doctest.Read(d.T, "docs/publishing.md"), "```"+language+"\n")
+	_, code, _ := strings.Cut(doctest.Read(d.T, "docs/4-options/publishing.md"), "```"+language+"\n")
 	code, _, _ = strings.Cut(code, "```")
 	if !fixture.ContainsAll(code, []string{"127.0.0.1:8087", "/publish/shop/"}) {
 		d.Fatal("the example has another URL")

@@ -48,7 +48,7 @@ func bySentinel(sentinel *testkit.Redis) fixture.Env {
 
 // manualCommand returns the command for Redis in the manual that begins with these words.
 func manualCommand(d *fixture.Deployment, beginning string) string {
-	return regexp.MustCompile(`(?m)^` + beginning + `[^#\n]*`).FindString(doctest.Read(d.T, "docs/stores.md"))
+	return regexp.MustCompile(`(?m)^` + beginning + `[^#\n]*`).FindString(doctest.Read(d.T, "docs/5-reference/stores.md"))
 }
 
 // askRedis runs a command, and returns the last word of the reply.

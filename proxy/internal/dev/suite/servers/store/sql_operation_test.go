@@ -110,7 +110,7 @@ func TestCopyingRecordsWorksWithTheAdvisedPermissions(t *testing.T) {
 	}
 
 	ask("ACL DELUSER copier")
-	manual := doctest.Section(t, "docs/sql-store.md", "## Moving from Redis")
+	manual := doctest.Section(t, "docs/4-options/sql-store.md", "## Moving from Redis")
 	ask(regexp.MustCompile("ACL SETUSER copier [^`]+").FindString(manual))
 	d.WantCommand(copier, 0, "copied", "copy-records")
 }

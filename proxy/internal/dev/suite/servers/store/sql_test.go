@@ -116,7 +116,7 @@ func TestSQLStoreServesJobsAndOperators(t *testing.T) {
 	}
 }
 
-// Catches: work that is done again after the move of docs/sql-store.md, also by a replica that restarts with the old settings.
+// Catches: work that is done again after the move of docs/4-options/sql-store.md, also by a replica that restarts with the old settings.
 func TestMovingFromRedisRepeatsNothing(t *testing.T) {
 	t.Parallel()
 	d := newSQLStoreDeployment(t, testkit.PostgreSQL, nil)

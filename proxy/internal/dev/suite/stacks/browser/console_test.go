@@ -17,7 +17,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
-// Those of docs/dead-letters.md.
+// Those of docs/3-run/dead-letters.md.
 var (
 	consoleDay   = look{name: "docs-light", width: 1000, height: 690, window: true}
 	consoleNight = look{name: "docs-dark", width: 1000, height: 690, window: true, dark: true}

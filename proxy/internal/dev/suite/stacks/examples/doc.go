@@ -9,14 +9,14 @@
 //
 // TestABatchCommitsExactlyWhatItListsAsDone and TestAFailedPHPScriptIsNeverASuccess add failing work to copies of the examples.
 //
-// TestRecipes runs the applications of docs/recipes on their frameworks: first single messages and the health path, then
+// TestRecipes runs the applications of docs/2-adopt/recipes on their frameworks: first single messages and the health path, then
 // ORDERS orders under a lost answer, a failing commit, a login page and kills. The files recipes_* have what all recipes
 // share, and each framework has a file stack_*.
 //
 // The tests named TestWorker* run the same jobs under a framework's own worker and under its recipe, and compare the
 // results. They are slow, so only `make workers` runs them.
 //
-// TestCallersGetTheAnswer calls the PHP code of docs/replies.md with pika and amqplib, over FastCGI and HTTP.
+// TestCallersGetTheAnswer calls the PHP code of docs/2-adopt/replies.md with pika and amqplib, over FastCGI and HTTP.
 //
 // TestSymfony runs a Symfony application behind php-fpm, without a web server.
 //

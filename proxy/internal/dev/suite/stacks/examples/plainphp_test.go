@@ -13,7 +13,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
-const plainPHPPage = "docs/recipes/php.md"
+const plainPHPPage = "docs/2-adopt/recipes/php.md"
 
 // TestPlainPHPRecipe runs the code of the page, which has no example of its own.
 func TestPlainPHPRecipe(t *testing.T) {

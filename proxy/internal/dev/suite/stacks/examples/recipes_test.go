@@ -170,5 +170,5 @@ func TestRecipePagesQuoteTheirExamples(t *testing.T) {
 // page returns the text of the recipe that shows a route.
 func (k stack) page(t *testing.T, route route) string {
 	t.Helper()
-	return doctest.Read(t, "docs/recipes/"+cmp.Or(route.page, k.name)+".md")
+	return doctest.Read(t, "docs/2-adopt/recipes/"+cmp.Or(route.page, k.name)+".md")
 }

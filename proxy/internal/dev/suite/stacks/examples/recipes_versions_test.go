@@ -26,7 +26,7 @@ func TestRecipePagesNameTheInstalledReleases(t *testing.T) {
 			version, err := exec.CommandContext(t.Context(), query[0], query[1:]...).Output()
 			must.Succeed(t, err)
 
-			page := doctest.Read(t, "docs/recipes/"+strings.ToLower(framework.name)+".md")
+			page := doctest.Read(t, "docs/2-adopt/recipes/"+strings.ToLower(framework.name)+".md")
 			named := regexp.MustCompile(`is tested on ` + framework.name + ` (\d+(\.\d+)?)`).FindStringSubmatch(page)
 			if named == nil {
 				t.Fatal("the page names no release")

@@ -57,7 +57,7 @@ func (q *recipeQueue) booksAgree(consumer startConsumer, jobs []string, books st
 	})
 }
 
-// migratesAndRollsBack takes the steps of docs/migration.md, each right after a burst of orders. Half of each burst
+// migratesAndRollsBack takes the steps of docs/2-adopt/migration.md, each right after a burst of orders. Half of each burst
 // repeats the burst before it.
 func (q *recipeQueue) migratesAndRollsBack(consumer startConsumer) {
 	const burst = 20
@@ -100,7 +100,7 @@ func (q *recipeQueue) migratesAndRollsBack(consumer startConsumer) {
 	q.WantReady(q.Dead, 0)
 }
 
-// callersGetReplies follows docs/replies.md, which must also show these settings.
+// callersGetReplies follows docs/2-adopt/replies.md, which must also show these settings.
 func (q *recipeQueue) callersGetReplies(settings ...string) {
 	sidecar := q.Start(q.env, replySettings(q.T, settings...), fixture.Env{"DEDUP_MODE": "enforce"})
 	sidecar.WaitConsuming()

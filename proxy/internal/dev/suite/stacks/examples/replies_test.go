@@ -13,7 +13,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
-const repliesPage = "docs/replies.md"
+const repliesPage = "docs/2-adopt/replies.md"
 
 func TestCallersGetTheAnswer(t *testing.T) {
 	t.Parallel()
@@ -48,7 +48,7 @@ func TestCallersGetTheAnswer(t *testing.T) {
 	}
 }
 
-// replyCode returns the block of docs/replies.md that is in this language.
+// replyCode returns the block of docs/2-adopt/replies.md that is in this language.
 func replyCode(t *testing.T, language string) string {
 	t.Helper()
 	_, rest, found := strings.Cut(doctest.Read(t, repliesPage), "```"+language+"\n")
@@ -58,7 +58,7 @@ func replyCode(t *testing.T, language string) string {
 	return code
 }
 
-// replySettings returns the settings of docs/replies.md, which must also show these further ones.
+// replySettings returns the settings of docs/2-adopt/replies.md, which must also show these further ones.
 func replySettings(t *testing.T, more ...string) fixture.Env {
 	t.Helper()
 	page := doctest.Read(t, repliesPage)

@@ -17,7 +17,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
-// nestAnswer is what docs/replies.md replaces in the route.
+// nestAnswer is what docs/2-adopt/replies.md replaces in the route.
 const nestAnswer = `await this.inbox.once(request.get('Idempotency-Key'), request.get('RabbitMQ-Queue')!, work);
       response.sendStatus(204);`
 
@@ -137,7 +137,7 @@ func (o order) asNestEvent() amqp.Publishing {
 	return amqp.Publishing{MessageId: o.messageID, Body: body}
 }
 
-// runNest builds the example with the files of testdata, and with the reply of docs/replies.md.
+// runNest builds the example with the files of testdata, and with the reply of docs/2-adopt/replies.md.
 func runNest(t *testing.T, source, _ string) (string, []string) {
 	t.Helper()
 	must.Succeed(t, os.CopyFS(filepath.Join(source, "src"), os.DirFS("testdata/nestjs")))

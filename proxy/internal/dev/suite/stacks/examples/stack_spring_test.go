@@ -18,7 +18,7 @@ import (
 
 const (
 	springSources = "src/main/java/shop/"
-	springReply   = "/* the code of docs/replies.md */"
+	springReply   = "/* the code of docs/2-adopt/replies.md */"
 	cheapJVM      = "JAVA_TOOL_OPTIONS=-Xmx384m -XX:+UseSerialGC -XX:TieredStopAtLevel=1"
 	reactor       = "<dependency><groupId>io.projectreactor</groupId><artifactId>reactor-core</artifactId></dependency>"
 )

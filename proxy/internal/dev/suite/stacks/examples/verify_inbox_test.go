@@ -52,7 +52,7 @@ func verifyInboxOnMariaDB(t *testing.T) {
 	must.Succeed(t, testkit.ExecSQL(t.Context(), "mysql://root@"+server.Addr+"/mysql", `
 		CREATE DATABASE shop; USE shop; CREATE USER shop IDENTIFIED BY 'secret';
 		GRANT ALL ON shop.* TO shop; GRANT RELOAD ON *.* TO shop;`+
-		createTable(doctest.Read(t, "docs/handlers.md"))+createTable(script)))
+		createTable(doctest.Read(t, "docs/2-adopt/handler.md"))+createTable(script)))
 
 	source := t.TempDir()
 	script = strings.Replace(script, "host=127.0.0.1", "host="+strings.Replace(server.Addr, ":", ";port=", 1), 1)
@@ -65,9 +65,9 @@ func verifyInboxOnMariaDB(t *testing.T) {
 	must.Omit(t, output, "Warning")
 }
 
-// verifyAsInTheManual runs the first example of docs/verify.md, and returns its output. work may have further flags.
+// verifyAsInTheManual runs the first example of docs/2-adopt/verify.md, and returns its output. work may have further flags.
 func verifyAsInTheManual(t *testing.T, s *service, databaseURL, database, work string) string {
-	_, script, _ := strings.Cut(doctest.Read(t, "docs/verify.md"), "```sh\n")
+	_, script, _ := strings.Cut(doctest.Read(t, "docs/2-adopt/verify.md"), "```sh\n")
 	script, _, _ = strings.Cut(script, "```")
 
 	_, url := s.urls(s.addr)

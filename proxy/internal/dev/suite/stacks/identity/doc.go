@@ -4,5 +4,5 @@
 //   - wrong IDs before the inbox of docs/examples/inbox, and the remedy that check prints;
 //   - duplicates that reach the queue through the broker's own tools;
 //   - an upgrade from, and a rollback to, the last version whose records have no kind;
-//   - the settings of docs/handlers.md for idempotency libraries and CloudEvents, with those libraries.
+//   - the settings of the manual for idempotency libraries and CloudEvents, with those libraries.
 package identity

@@ -55,10 +55,10 @@ func serveExample(d *fixture.Deployment, dir, command string) string {
 
 var shownSetting = regexp.MustCompile(`(?m)^    (\w+)=("[^"]*"|.*)`)
 
-// settingsInManual returns the settings that a section of docs/handlers.md shows as a block.
-func settingsInManual(t *testing.T, heading string) fixture.Env {
+// settingsInManual returns the settings that a part of the manual shows as a block.
+func settingsInManual(text string) fixture.Env {
 	settings := fixture.Env{}
-	for _, match := range shownSetting.FindAllStringSubmatch(doctest.Section(t, "docs/handlers.md", heading), -1) {
+	for _, match := range shownSetting.FindAllStringSubmatch(text, -1) {
 		settings[match[1]] = strings.Trim(match[2], `"`)
 	}
 	return settings
@@ -75,7 +75,7 @@ func testLibrary(t *testing.T, dir, command, success string) {
 	d.Declare(other)
 
 	// In observe mode, a duplicate reaches the library as the repeat after a lost answer does.
-	d.Defaults = settingsInManual(t, "### Idempotency libraries").With(fixture.Env{
+	d.Defaults = settingsInManual(doctest.Read(t, "docs/4-options/idempotency-libraries.md")).With(fixture.Env{
 		"QUEUES": d.Queue + "," + other, "DEDUP_MODE": "observe", "RETRY_BACKOFF": "1s",
 		"FORWARD_URL": serveExample(d, dir, command), "FORWARD_STATUS_DONE": success,
 	})
@@ -117,14 +117,14 @@ func testCloudEvents(t *testing.T, dir string) {
 	test := fixture.New(t)
 	test.Must(json.Unmarshal(run(test, dir, "", "env", "PYTHONPATH=packages", python, "events.py"), &encoded))
 
-	mapping := settingsInManual(t, "### CloudEvents")["FORWARD_HEADERS"]
+	mapping := settingsInManual(doctest.Section(t, "docs/5-reference/http.md", "### CloudEvents"))["FORWARD_HEADERS"]
 	for mode, settings := range map[string]fixture.Env{
 		"structured": {"DEDUP_ID_FROM": "json:/source+json:/id"},
 		"amqp":       {"DEDUP_ID_FROM": "header:cloudEvents_source+header:cloudEvents_id", "FORWARD_HEADERS": mapping},
 		"rabbitmq":   {"DEDUP_ID_FROM": "header:ce-source+header:ce-id", "FORWARD_HEADERS": strings.ReplaceAll(mapping, "cloudEvents_", "ce-")},
 	} {
 		t.Run(mode, func(t *testing.T) {
-			must.Contain(t, doctest.Read(t, "docs/message-ids.md"), "`"+settings["DEDUP_ID_FROM"]+"`")
+			must.Contain(t, doctest.Read(t, "docs/5-reference/message-ids.md"), "`"+settings["DEDUP_ID_FROM"]+"`")
 			d := fixture.NewDeployment(t, nil)
 			r := d.Start(settings, fixture.Env{"FORWARD_URL": serveExample(d, dir, uvicorn("events")), "FORWARD_STATUS_DONE": "204"})
 

@@ -51,7 +51,7 @@ func TestTheRecipesInboxStoresEachOrderOnce(t *testing.T) {
 	createTable := regexp.MustCompile(`(?s)CREATE TABLE [^;]* ENGINE=InnoDB;`).FindString
 	script := doctest.Read(t, "docs/examples/php-fpm/inbox.php")
 	run("CREATE DATABASE shop; CREATE USER shop@'127.0.0.1' IDENTIFIED BY 'secret'; GRANT ALL ON shop.* TO shop@'127.0.0.1'; USE shop;" +
-		createTable(doctest.Section(t, "docs/handlers.md", "## Using the key")))
+		createTable(doctest.Section(t, "docs/2-adopt/handler.md", "## Using the key")))
 	p.write("inbox.php", strings.Replace(script, "host=127.0.0.1", "host="+strings.Replace(server.Addr, ":", ";port=", 1), 1))
 	client := p.client("/inbox.php")
 

@@ -11,7 +11,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
-// TestServersAsTheManualConfiguresThem runs each configuration of docs/proxies.md, and the hazards that the page warns of.
+// TestServersAsTheManualConfiguresThem runs each configuration of docs/4-options/proxies.md, and the hazards that the page warns of.
 func TestServersAsTheManualConfiguresThem(t *testing.T) {
 	t.Parallel()
 	for _, r := range recipes() {

@@ -16,7 +16,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
-const proxiesPage = "docs/proxies.md"
+const proxiesPage = "docs/4-options/proxies.md"
 
 // recipe is a proxy as a section of the manual configures it.
 type recipe struct {

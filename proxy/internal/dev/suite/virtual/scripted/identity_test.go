@@ -59,7 +59,7 @@ func oddIDs() []string {
 	}
 }
 
-// Two copies of each ID cause one request, under the key that docs/handlers.md describes.
+// Two copies of each ID cause one request, under the key that docs/5-reference/http.md describes.
 func TestIDsAreByteExact(t *testing.T) {
 	for from, message := range map[string]func(id string) amqp.Publishing{
 		"message-id":     func(id string) amqp.Publishing { return amqp.Publishing{MessageId: id} },
