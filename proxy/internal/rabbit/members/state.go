@@ -120,4 +120,5 @@ func (r Reading) IsUnreplicatedAndUp() bool {
 
 // DownRemedy says what to do about a queue that is down.
 const DownRemedy = "bring the broker's nodes back, and do not delete the queue: it still holds its messages. " +
+	"A node that is still starting counts as down. " +
 	"If all nodes run, rabbitmq-diagnostics cluster_status shows which of them are cut off"

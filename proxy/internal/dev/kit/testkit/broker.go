@@ -150,6 +150,14 @@ func (b *Broker) Start(ctx context.Context) (err error) {
 	if b.process, err = server.startServer(ctx, b.LogPath, b.ready); err != nil {
 		return err
 	}
+
+	// A node accepts connections before its boot has ended. Until then, the management API of 4.x calls all queues down.
+	if b.ManagementURL != "" {
+		if _, err := b.Ctl(ctx, "await_startup"); err != nil {
+			return err
+		}
+	}
+
 	b.logf("RabbitMQ is ready on %s", b.Addr)
 	return nil
 }
