@@ -10,7 +10,10 @@ recommends: [ca-certificates]
 contents:
   - {src: rabbitonce, dst: /usr/bin/rabbitonce}
   - {src: rabbitonce.service, dst: /usr/lib/systemd/system/rabbitonce.service}
-  - {src: environment, dst: /etc/rabbitonce/environment, type: config|noreplace, file_info: {mode: 0600}}
+  - {src: environment, dst: /usr/share/rabbitonce/environment}
+  # Never change this file. An upgrade would replace the settings of a sidecar that runs on an unedited copy, and dpkg
+  # would stop to ask about an edited one. On a first installation, postinstall puts the sample above in its place.
+  - {src: environment.frozen, dst: /etc/rabbitonce/environment, type: config|noreplace, file_info: {mode: 0600}}
   - {src: rabbitonce.1.gz, dst: /usr/share/man/man1/rabbitonce.1.gz}
   - {src: completions/rabbitonce.bash, dst: /usr/share/bash-completion/completions/rabbitonce}
   - {src: completions/rabbitonce.fish, dst: /usr/share/fish/vendor_completions.d/rabbitonce.fish}

@@ -4,7 +4,7 @@ image:
   # -- The repository of the image. A published chart names the published image. In a clone, set it to where you pushed yours.
   repository: rabbitonce
   # -- The version that these templates were made for.
-  tag: "0.4.0"
+  tag: "0.5.0"
   # -- `sha256:...`, wins over the tag.
   digest: ""
   # -- As in a pod.
@@ -31,7 +31,7 @@ managementUrl: ""
 # -- Time limit of one request (`FORWARD_TIMEOUT`). Keep it above the service's own limit. The pod's grace period is derived from it.
 forwardTimeoutSeconds: 60
 
-# -- Statuses that mean success (`FORWARD_STATUS_DONE`). Set `204` once the handler [answers 204 after its commit](../../docs/1-learn/how-it-works.md#answer-204-after-the-commit). Empty: any 2xx, even that of a login page.
+# -- Statuses that mean success (`FORWARD_STATUS_DONE`). Set `204`, and let the handler [answer 204 after its commit](../../docs/1-learn/how-it-works.md#answer-204-after-the-commit). Empty: any 2xx.
 forwardStatusDone: ""
 
 # -- The service's [health path](../../docs/5-reference/http.md#the-health-path) (`FORWARD_HEALTH_PATH`), such as `/health`. The queues wait while it fails.

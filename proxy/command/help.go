@@ -20,12 +20,13 @@ const helpColumns = 80
 const introduction = `rabbitonce consumes RabbitMQ queues and POSTs each message to your HTTP service.
 It skips duplicates, retries failures, and dead-letters what cannot succeed.
 
-To start, write these four settings into a file, such as orders.env:
+To start, write these five settings into a file, such as orders.env:
 
   RABBITMQ_URL=amqp://guest:guest@127.0.0.1:5672/
   REDIS_URL=redis://127.0.0.1:6379/0
   QUEUES=orders
   FORWARD_URL=http://127.0.0.1:8080/orders
+  FORWARD_STATUS_DONE=204
 
 Then check them, and run:
 
@@ -33,8 +34,7 @@ Then check them, and run:
   rabbitonce --env-file orders.env
 
 Each message needs a unique message_id. If its ID is elsewhere, set
-DEDUP_ID_FROM. Let your handler answer 204 after its commit, and set
-FORWARD_STATUS_DONE=204 so that a login page cannot pass for a success.
+DEDUP_ID_FROM. Let your handler answer 204 after its commit.
 The manual begins at docs/README.md, and has a recipe for each framework.
 
 `

@@ -6,6 +6,7 @@ rabbitonce:
   sidecar: native
   queues: [reports]
   forwardUrl: http://127.0.0.1:8080/reports
+  forwardStatusDone: 204
   secrets:
     RABBITMQ_URL: {name: orders-messaging}
     REDIS_URL: {name: orders-messaging}

@@ -4,6 +4,7 @@ service:
 rabbitonce:
   queues: [orders, refunds]
   forwardUrl: http://127.0.0.1:8080/{queue}
+  forwardStatusDone: 204
   secrets:
     RABBITMQ_URL: {name: orders-messaging}
     REDIS_URL: {name: orders-messaging}

@@ -4,6 +4,7 @@ service:
 rabbitonce:
   queues: [orders, video.convert]
   forwardUrl: http://127.0.0.1:8080/{queue}
+  forwardStatusDone: 204
   env:
     QUEUE_VIDEO_CONVERT_FORWARD_WORK_MAX: 1h30m
     QUEUE_VIDEO_CONVERT_FORWARD_WORK_CONCURRENCY: 2

@@ -5,6 +5,7 @@ service:
 rabbitonce:
   queues: [orders]
   forwardUrl: http://127.0.0.1:8080/orders
+  forwardStatusDone: 204
   secrets:
     RABBITMQ_URL: {name: orders-messaging}
     REDIS_URL: {name: orders-messaging}

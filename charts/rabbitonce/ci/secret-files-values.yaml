@@ -4,6 +4,7 @@ service:
 rabbitonce:
   queues: [orders]
   forwardUrl: http://127.0.0.1:8080/orders
+  forwardStatusDone: 204
   secretsAs: files
   secrets:
     RABBITMQ_URL: {name: broker, key: url}

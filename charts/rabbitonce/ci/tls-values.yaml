@@ -4,6 +4,7 @@ service:
 rabbitonce:
   queues: [orders]
   forwardUrl: https://127.0.0.1:8443/orders
+  forwardStatusDone: 204
   secrets:
     RABBITMQ_URL: {name: orders-messaging}
     REDIS_URL: {name: orders-messaging}

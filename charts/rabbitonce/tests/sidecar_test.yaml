@@ -8,6 +8,7 @@ tests:
       - equal:
           path: spec.template.spec.initContainers[0].env
           value:
+            - {name: FORWARD_STATUS_DONE, value: "204"}
             - {name: FORWARD_TIMEOUT, value: 60s}
             - {name: FORWARD_URL, value: "http://127.0.0.1:8080/orders"}
             - {name: GOMEMLIMIT, value: 57MiB}

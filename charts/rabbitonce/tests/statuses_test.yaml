@@ -1,6 +1,6 @@
 suite: the statuses for success and health
 templates: [workload.yaml]
-values: [../ci/minimal-values.yaml]
+values: [required-values.yaml]
 capabilities: {majorVersion: 1, minorVersion: 37}
 tests:
   - it: keep their defaults

@@ -1,7 +1,7 @@
 <?php
 // For php-fpm. A job occupies a worker: keep pm.max_children above FORWARD_WORK_CONCURRENCY.
 // Set error_log in php.ini, because the web server logs nothing after the answer.
-// Run rabbitonce with FORWARD_STATUS_DONE=204, so that a stray 200 does not count as a finished job.
+// Run rabbitonce with FORWARD_STATUS_DONE=204.
 declare(strict_types=1);
 
 // Returns the status of the answer, or 503 if there is none.

@@ -5,6 +5,7 @@ package install
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os/exec"
 	"runtime"
 	"strings"
@@ -18,8 +19,9 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// emptySystem makes a root with a shell, and a systemctl that only notes its arguments.
+// emptySystem makes a root with a shell, two tools, and a systemctl that only notes its arguments.
 const emptySystem = `chmod 755 .; mkdir -p bin run/systemd/system var/lib/dpkg; cp /bin/busybox bin/sh
+	ln bin/sh bin/cat; ln bin/sh bin/sha256sum
 	printf '#!/bin/sh\necho "$@" >>/systemctl.log\n' >bin/systemctl; chmod +x bin/systemctl`
 
 func TestPackages(t *testing.T) {
@@ -39,6 +41,8 @@ func TestPackages(t *testing.T) {
 			root := t.TempDir()
 			shell(t, root, emptySystem)
 			expect(t, root, manager.install+dist+"/*1.0.0*."+format, "Edit /etc/rabbitonce/environment")
+			expect(t, root, `cat etc/rabbitonce/environment`, "\nFORWARD_STATUS_DONE=204\n")
+			expect(t, root, `stat --format %a etc/rabbitonce/environment`, "600")
 			expect(t, root, `cat usr/lib/systemd/system/rabbitonce.service`, "\nEnvironmentFile=/etc/rabbitonce/environment\n")
 			for _, c := range command.Commands() {
 				expect(t, root, `zcat usr/share/man/man1/rabbitonce.1.gz`, ".TP\n.B "+strings.ReplaceAll(c.Name, "-", `\-`))
@@ -53,6 +57,16 @@ func TestPackages(t *testing.T) {
 			expect(t, root, `echo $(cat systemctl.log) .`, "daemon-reload try-restart rabbitonce.service .")
 			expect(t, root, manager.remove+`; test ! -e usr/bin/rabbitonce; cat systemctl.log`, "disable --now rabbitonce.service")
 		})
+		t.Run(format+" keeps the unedited settings of an older version", func(t *testing.T) {
+			const files = ` "$REPOSITORY"/.ci/package/environment.frozen etc/rabbitonce/environment`
+			root := t.TempDir()
+			shell(t, root, emptySystem)
+			shell(t, root, manager.install+dist+"/*1.0.0*."+format)
+			shell(t, root, "cp"+files)
+
+			shell(t, root, manager.install+dist+"/*1.0.1*."+format)
+			shell(t, root, "cmp"+files)
+		})
 	}
 }
 
@@ -60,7 +74,7 @@ func TestPackages(t *testing.T) {
 func useInstalled(t *testing.T, root, queue string) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	service, err := testkit.StartService(func(testkit.Received) testkit.Action { return testkit.Action{} })
+	service, err := testkit.StartService(func(testkit.Received) testkit.Action { return testkit.Action{Status: http.StatusNoContent} })
 	must.Succeed(t, err)
 	defer service.Close()
 	client, err := testkit.Dial(servers.BrokerURL)
