@@ -68,11 +68,14 @@ func testMigration(t *testing.T, s *manualSetup, page []block) {
 	shop.judge(t, orders)
 }
 
-// migrationSettings are those that the page shows.
+// migrationSettings are those that the page shows, added to a recipe's.
 func migrationSettings(t *testing.T, page []block) map[string]string {
 	t.Helper()
 	for _, b := range page {
 		if settings := settingsOf(b.text); settings["DEDUP_MODE"] == "observe" {
+			settings["QUEUES"] = "orders"
+			settings["FORWARD_URL"] = "http://127.0.0.1:8080/orders.php"
+			settings["FORWARD_STATUS_DONE"] = "204"
 			return settings
 		}
 	}

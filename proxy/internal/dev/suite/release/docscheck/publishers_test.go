@@ -27,9 +27,19 @@ var publishers = []struct{ client, interpreter, file string }{
 const awaitDuplicates = `until curl --silent http://127.0.0.1:8085/metrics |
   grep -x 'rabbitonce_deliveries_total{outcome="duplicate",queue="orders"} %d'; do sleep 0.1; done`
 
-// tryPublishers runs each publisher against what the quickstart has left running.
+// consumeOrders restarts the quickstart's service and rabbitonce for the publishers' queue. Celery has its ID in a header.
+var consumeOrders = block{
+	page: "the publishers' setup",
+	mark: "terminal 2 after Ctrl-C, until it says queue=demo part=consumer after=",
+	text: `python3 shop.py &
+LOG_FORMAT=text QUEUES=demo,orders DEDUP_ID_FROM=message-id,header:id ./rabbitonce --env-file shop.env`,
+}
+
+// tryPublishers runs each publisher against what the quickstart has set up.
 func (u *tutorial) tryPublishers(t *testing.T) {
 	t.Helper()
+	u.run(t, consumeOrders)
+
 	broker, err := testkit.Dial("amqp://guest:guest@127.0.0.1:5672/")
 	must.Succeed(t, err)
 	defer broker.Close()

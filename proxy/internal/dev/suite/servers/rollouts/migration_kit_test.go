@@ -21,9 +21,12 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
-const migrationPage = "docs/2-adopt/migration.md"
+const (
+	migrationPage = "docs/2-adopt/migration.md"
+	rollbackPage  = "docs/2-adopt/rollback.md"
+)
 
-// migrationGuide hands out the blocks of the page in their order, with the test's names and addresses.
+// migrationGuide hands out the blocks of both pages in their order, with the test's names and addresses.
 type migrationGuide struct {
 	deployment *fixture.Deployment
 	blocks     []guideBlock // those not used yet
@@ -42,10 +45,20 @@ func openMigrationGuide(d *fixture.Deployment, topology fixture.ShopTopology, sh
 	g := &migrationGuide{
 		deployment: d,
 		path:       bin + ":" + os.Getenv("PATH"),
-		settings:   fixture.Env{"RETRY_HOLD": "1s", "RETRY_BACKOFF": "5s", "RETRY_MAX_ATTEMPTS": "100"}, // every retry takes a short wait queue
+		settings: fixture.Env{
+			// as in the recipe
+			"RABBITMQ_MANAGEMENT_URL": d.Broker.ManagementURL,
+			"FORWARD_URL":             shopURL + "/orders.php",
+			"FORWARD_STATUS_DONE":     "204",
+			"DEDUP_ID_FROM":           "message-id",
+
+			// every retry takes a short wait queue
+			"RETRY_HOLD":         "1s",
+			"RETRY_BACKOFF":      "5s",
+			"RETRY_MAX_ATTEMPTS": "100",
+		},
 		names: strings.NewReplacer(
 			"http://rabbitmq:15672", d.Broker.ManagementURL,
-			"http://127.0.0.1:8080/orders.php", shopURL+"/orders.php",
 			"USER:PASSWORD", "guest:guest",
 			"orders", d.Queue,
 			"dlx", topology.DeadLetterExchange,
@@ -53,8 +66,9 @@ func openMigrationGuide(d *fixture.Deployment, topology fixture.ShopTopology, sh
 		),
 	}
 
+	pages := doctest.Read(d, migrationPage) + doctest.Read(d, rollbackPage)
 	fenced := regexp.MustCompile("(?s)```(\\w*)\n(.*?)```")
-	for _, match := range fenced.FindAllStringSubmatch(doctest.Read(d, migrationPage), -1) {
+	for _, match := range fenced.FindAllStringSubmatch(pages, -1) {
 		g.blocks = append(g.blocks, guideBlock{language: match[1], text: match[2]})
 	}
 	return g
@@ -101,39 +115,62 @@ func (g *migrationGuide) try(commands string, sidecar *fixture.Replica) (string,
 	}
 
 	shell := fixture.InOwnSession(d.Process(settings, "sh", "-ec", g.names.Replace(commands)))
-	shell.Dir = d.TempDir() // for the export
+	shell.Dir = d.TempDir()
+	d.Must(os.WriteFile(filepath.Join(shell.Dir, "rabbitonce.env"), []byte("QUEUES="+d.Queue+"\n"), 0o600))
 
 	out, err := shell.CombinedOutput()
 	return string(out), err
 }
 
-// shopCode is what the page calls "your existing code". PHP's own server runs one request at a time, so files serve as its database.
+// shopCode is the recipe's shop.php. PHP's own server runs one request at a time, so files serve as its database.
 const shopCode = `<?php
-class InvalidOrder extends Exception {}
+class InvalidMessage extends Exception {}
 
-function transaction(callable $work): void
-{
-    $GLOBALS['writes'] = [];
-    $work();
-    foreach ($GLOBALS['writes'] as $table => $row) {
-        file_put_contents($table, "$row\n", FILE_APPEND);
+if (!class_exists('PDOException')) {
+    class PDOException extends Exception
+    {
+        public ?array $errorInfo = null;
     }
 }
 
-function db(): object
+class FileDatabase
 {
-    return new class {
-        public function query(string $statement): void {}
-    };
+    public ?array $writes = null;
+
+    public function beginTransaction(): void { $this->writes = []; }
+    public function inTransaction(): bool { return $this->writes !== null; }
+    public function rollBack(): void { $this->writes = null; }
+    public function query(string $statement): void {}
+    public function prepare(string $statement): self { return $this; }
+
+    // The only prepared statement is the inbox's INSERT.
+    public function execute(array $values): void
+    {
+        $row = json_encode($values);
+        if (in_array($row, file('ids', FILE_IGNORE_NEW_LINES), true)) {
+            $duplicate = new PDOException();
+            $duplicate->errorInfo = ['23505', 7];
+            throw $duplicate;
+        }
+        $this->writes['ids'] = $row;
+    }
+
+    public function commit(): void
+    {
+        foreach ($this->writes as $table => $row) {
+            file_put_contents($table, "$row\n", FILE_APPEND);
+        }
+        $this->writes = null;
+    }
 }
 
-function rememberId(string $id): bool
+function db(): FileDatabase
 {
-    $GLOBALS['writes']['ids'] = $id;
-    return !in_array($id, file('ids', FILE_IGNORE_NEW_LINES), true);
+    static $db;
+    return $db ??= new FileDatabase();
 }
 
-function placeOrder(string $body): void
+function work(string $routingKey, string $body): void
 {
     echo "stray output\n";
     $isBroken = str_contains(file_get_contents('broken'), basename($_SERVER['SCRIPT_NAME']));
@@ -141,9 +178,9 @@ function placeOrder(string $body): void
         throw new RuntimeException();
     }
     if ($isBroken && str_starts_with($body, 'invalid')) {
-        throw new InvalidOrder();
+        throw new InvalidMessage();
     }
-    $GLOBALS['writes']['placed'] = $body;
+    db()->writes['placed'] = $body;
 }
 `
 
@@ -152,7 +189,8 @@ const workerCode = `<?php
 ob_start();
 http_response_code(500);
 require 'process.php';
-process($_GET['id'], $_GET['body']);
+require 'keys.php';
+process(plainKey($_GET['id']), $_GET['queue'], '', $_GET['body']);
 http_response_code(200);
 `
 
@@ -174,11 +212,14 @@ func startPHPShop(d *fixture.Deployment) *phpShop {
 	for name, text := range map[string]string{"shop.php": shopCode, "worker.php": workerCode, "ids": "", "placed": "", "broken": ""} {
 		shop.write(name, text)
 	}
+	for _, name := range []string{"keys.php", "health.php"} {
+		shop.write(name, doctest.Read(d, "docs/examples/frameworks/php/"+name))
+	}
 
 	server, err := testkit.StartProgram(d.Ctx, testkit.ProgramOptions{
 		Name:    "php",
 		Path:    php,
-		Args:    []string{"-n", "-d", "display_errors=1", "-d", "auto_prepend_file=shop.php", "-S", addr},
+		Args:    []string{"-n", "-d", "display_errors=1", "-S", addr},
 		Dir:     shop.folder,
 		LogPath: filepath.Join(shop.folder, "log"),
 	}, func() error {
@@ -201,7 +242,7 @@ func (p *phpShop) write(name, text string) {
 func (p *phpShop) writeFromRecipe(name, heading string) {
 	_, code, _ := strings.Cut(doctest.Section(p.deployment, "docs/2-adopt/recipes/php.md", heading), "```php\n")
 	code, _, _ = strings.Cut(code, "```")
-	p.write(name, "<?php\n"+code)
+	p.write(name, code)
 }
 
 // breakScripts makes these scripts, and no others, fail for orders that begin with "failing" or "invalid".
@@ -244,7 +285,7 @@ func (p *phpShop) startConsumer() (stop func() []amqp.Delivery) {
 
 	var rejected []amqp.Delivery
 	handle := func(delivery amqp.Delivery) error {
-		query := url.Values{"id": {delivery.MessageId}, "body": {string(delivery.Body)}}
+		query := url.Values{"id": {delivery.MessageId}, "queue": {d.Queue}, "body": {string(delivery.Body)}}
 		if p.get("/worker.php?"+query.Encode()) == http.StatusOK {
 			return delivery.Ack(false)
 		}

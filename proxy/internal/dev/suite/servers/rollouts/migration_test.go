@@ -168,7 +168,7 @@ func (o *shopOrders) wantNoneWithAnIDTwice() {
 	}
 }
 
-// wantReturnsAsInTheGuide compares a delivery that has waited with what step 3 says.
+// wantReturnsAsInTheGuide compares a delivery that has waited with what step 2 says.
 func wantReturnsAsInTheGuide(d *fixture.Deployment, topology fixture.ShopTopology, deliveries []amqp.Delivery) {
 	d.Helper()
 	i := slices.IndexFunc(deliveries, func(delivery amqp.Delivery) bool { return delivery.RoutingKey == d.Queue })
@@ -219,7 +219,7 @@ func TestAConsumersRetryCountIsKept(t *testing.T) {
 	}
 	must.Equal(t, "the count in x-death", int64(0), rejections("x-death"))
 	must.Equal(t, "the count in "+header, int64(4), rejections(header))
-	must.Contain(t, doctest.Read(t, migrationPage), header, "the count restarts at 0")
+	must.Contain(t, doctest.Read(t, "docs/2-adopt/migration-cases.md"), header, "the count restarts at 0")
 }
 
 // A retry that is due cannot return to a full queue. Its wait queue then looks empty over AMQP.
@@ -242,7 +242,7 @@ func TestTheAdvisedCountSeesABlockedRetry(t *testing.T) {
 		return strings.Contains(out, wait.Queue+"\t1\n"), err
 	})
 
-	must.Contain(t, doctest.Read(t, migrationPage), "rabbitmqctl "+count)
+	must.Contain(t, doctest.Read(t, rollbackPage), "rabbitmqctl "+count)
 	must.Contain(t, d.RunCommand(fixture.RollOutEnv, "check", "--timeout", "1m").Out, "empty by `rabbitmqctl list_queues -p / name messages`")
 }
 
