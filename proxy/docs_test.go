@@ -3,7 +3,6 @@ package proxy
 import (
 	"maps"
 	"math"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"

@@ -226,5 +226,5 @@ func settingHelp(setting config.Setting) string {
 		help += row("set to", override.Value+" by "+override.By)
 	}
 
-	return help + "\nIn the manual: docs/5-reference/configuration.md, \"" + headingsBySetting()[setting.Name] + "\"\n"
+	return help + "\nIn the manual: docs/5-reference/configuration.md,\nunder \"" + headingsBySetting()[setting.Name] + "\"\n"
 }
