@@ -13,6 +13,8 @@
 // ORDERS orders under a lost answer, a failing commit, a login page and kills. The files recipes_* have what all recipes
 // share, and each framework has a file stack_*.
 //
+// TestPlainPHPRecipe runs the recipe that has no framework, beside its php-amqplib consumer.
+//
 // The tests named TestWorker* run the same jobs under a framework's own worker and under its recipe, and compare the
 // results. They are slow, so only `make workers` runs them.
 //

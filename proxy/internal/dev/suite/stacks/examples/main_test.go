@@ -15,4 +15,7 @@ import (
 // shared is what all tests of the process use: set by TestMain.
 var shared testkit.Servers
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(shared.Around(m, testkit.ServersOptions{})) }
+func TestMain(m *testing.M) {
+	options := testkit.ServersOptions{Broker: testkit.BrokerOptions{Management: true}} // the recipes' settings name the API
+	goleak.VerifyTestMain(shared.Around(m, options))
+}

@@ -113,6 +113,7 @@ func startServiceWith(t *testing.T, l language, source string, env map[string]st
 	env["ConnectionStrings__Orders"] = fmt.Sprintf("Host=%s;Port=%s;Username=%s;Database=%s", env["PGHOST"], env["PGPORT"], env["PGUSER"], database)
 	maps.Copy(env, map[string]string{"PATH": os.Getenv("PATH"), "HOME": dir, "TMPDIR": dir, "LANG": "C.UTF-8", "PORT": port, "PYTHONDONTWRITEBYTECODE": "1", "PHP_CLI_SERVER_WORKERS": "4"})
 	env["MESSAGE_TOKEN"] = "change-me"
+	env["DATABASE_DSN"] = "pgsql:" // PDO then reads libpq's variables
 	path, args := l.run(t, source, addr)
 	s := &service{addr: addr, options: testkit.ProgramOptions{
 		Name: database, Path: path, Args: args, Env: env, Dir: dir, LogPath: filepath.Join(dir, "log"),

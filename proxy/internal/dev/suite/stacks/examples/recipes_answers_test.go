@@ -34,36 +34,37 @@ func (r *recipe) newQueue(t *testing.T) *recipeQueue {
 	return &recipeQueue{fixture.Deploy(t, shared, nil), r, env}
 }
 
+// run runs a subtest with a new queue and empty tables.
+func (r *recipe) run(t *testing.T, name string, test func(*recipeQueue)) {
+	t.Run(name, func(t *testing.T) {
+		q := r.newQueue(t)
+		q.query("truncate invoices, processed_messages")
+		test(q)
+	})
+}
+
 // testAnswers checks what a recipe's page says about the application's answers.
 func (r *recipe) testAnswers(t *testing.T) {
-	run := func(name string, test func(*recipeQueue)) {
-		t.Run(name, func(t *testing.T) {
-			q := r.newQueue(t)
-			q.query("truncate invoices, processed_messages")
-			test(q)
-		})
-	}
-
-	run("failed work", (*recipeQueue).failedWorkIsNoSuccess)
-	run("causes", (*recipeQueue).failuresNameTheirCause)
-	run("inbox", (*recipeQueue).inboxSkipsOnlyDuplicates)
-	run("wrong token", func(q *recipeQueue) { q.wantRefusal("Message-Token", "Message-Token: wrong", "401") })
-	run("no token", func(q *recipeQueue) { q.wantRefusal("Message-Token", "", "401") })
+	r.run(t, "failed work", (*recipeQueue).failedWorkIsNoSuccess)
+	r.run(t, "causes", (*recipeQueue).failuresNameTheirCause)
+	r.run(t, "inbox", (*recipeQueue).inboxSkipsOnlyDuplicates)
+	r.run(t, "wrong token", func(q *recipeQueue) { q.wantRefusal("Message-Token", "Message-Token: wrong", "401") })
+	r.run(t, "no token", func(q *recipeQueue) { q.wantRefusal("Message-Token", "", "401") })
 	for header, status := range r.stack.refusals {
-		run("no "+header, func(q *recipeQueue) { q.wantRefusal(header, "", status) })
+		r.run(t, "no "+header, func(q *recipeQueue) { q.wantRefusal(header, "", status) })
 	}
 	if r.route.name == r.stack.routes[0].name { // the routes of a stack share its health path
-		run("health path", (*recipeQueue).healthFollowsTheDatabase)
-		run("busy pool", (*recipeQueue).healthPassesWhileThePoolIsBusy)
+		r.run(t, "health path", (*recipeQueue).healthFollowsTheDatabase)
+		r.run(t, "busy pool", (*recipeQueue).healthPassesWhileThePoolIsBusy)
 	}
 	if r.stack.private != "" {
-		run("login", (*recipeQueue).otherRoutesNeedTheirLogin)
+		r.run(t, "login", (*recipeQueue).otherRoutesNeedTheirLogin)
 	}
 	if r.route.old != nil {
-		run("old consumer", func(q *recipeQueue) { q.sharesInboxWith(*r.route.old) })
+		r.run(t, "old consumer", func(q *recipeQueue) { q.sharesInboxWith(*r.route.old) })
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.route.tests)) {
-		run(name, r.route.tests[name])
+		r.run(t, name, r.route.tests[name])
 	}
 
 	isFirstOnPage := r.route.page != "" || r.route.name == r.stack.routes[0].name
@@ -160,6 +161,7 @@ func (q *recipeQueue) inboxSkipsOnlyDuplicates() {
 
 	// The page's file must also be one that rabbitonce reads, and check must find nothing wrong with the service.
 	delete(q.env, "FORWARD_HEADERS")
+	q.env["RABBITMQ_MANAGEMENT_URL"] = q.Broker.ManagementURL
 	check := q.Launch(q.Binary, q.Settings(q.env), "check", "--env-file", filepath.Join(q.recipe.source, "rabbitonce.env"))
 	check.Exits(0)
 	must.Omit(q, check.Logs.Text(), "warn  service", "rabbitonce.env: ")

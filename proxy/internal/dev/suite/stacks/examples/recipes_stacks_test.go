@@ -3,12 +3,10 @@
 package examples
 
 import (
-	"maps"
+	"cmp"
 	"net"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strings"
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -45,7 +43,7 @@ type stack struct {
 // route is one kind of message that a stack handles.
 type route struct {
 	name    string
-	page    string // if it is not the stack's
+	page    string // if it is not the stack's; also the folder of its rabbitonce.env
 	envFile string // settings on top of rabbitonce.env
 	encode  func(order) amqp.Publishing
 	// failures has the dead letter's status for the mistakes that only this route knows.
@@ -75,7 +73,12 @@ func (k stack) copyExample(t *testing.T) string {
 	dir := t.TempDir()
 	must.Succeed(t, os.CopyFS(dir, os.DirFS(testkit.RepositoryPath(frameworksFolder+k.name))))
 
-	for _, add := range append([]insertion{k.loginPage}, k.mistakes...) {
+	insertions := k.mistakes
+	if k.loginPage.file != "" {
+		insertions = append([]insertion{k.loginPage}, insertions...)
+	}
+
+	for _, add := range insertions {
 		path := filepath.Join(dir, add.file)
 		original, err := os.ReadFile(path)
 		must.Succeed(t, err)
@@ -110,36 +113,8 @@ func (k stack) start(t *testing.T, postgres *testkit.Postgres, route route) *rec
 	env["PGPORT"] = port
 
 	source := k.copyExample(t)
+	copySettings(t, cmp.Or(route.page, k.name), source)
+
 	service := startServiceWith(t, k.language, source, env, route.name)
 	return &recipe{stack: k, route: route, source: source, service: service, postgres: postgres, toDatabase: toDatabase}
-}
-
-var (
-	assignment    = regexp.MustCompile(`(?m)^(\w+)=("[^"]*"|.*)`)
-	exampleOrigin = regexp.MustCompile(`^\w+://[^/]+(/srv/shop)?`)
-)
-
-// settings returns the recipe's settings, for a sidecar that reaches the service at addr.
-func (r *recipe) settings(t *testing.T, addr string) map[string]string {
-	t.Helper()
-	all := readEnvFile(t, filepath.Join(r.source, "rabbitonce.env"))
-	if r.route.envFile != "" {
-		maps.Copy(all, readEnvFile(t, filepath.Join(r.source, r.route.envFile)))
-	}
-
-	origin, _ := r.service.urls(addr)
-	all["FORWARD_URL"] = exampleOrigin.ReplaceAllLiteralString(all["FORWARD_URL"], origin)
-	return all
-}
-
-func readEnvFile(t *testing.T, path string) map[string]string {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	must.Succeed(t, err)
-
-	all := map[string]string{}
-	for _, match := range assignment.FindAllStringSubmatch(string(text), -1) {
-		all[match[1]] = strings.Trim(match[2], `"`)
-	}
-	return all
 }

@@ -8,8 +8,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strings"
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -143,24 +141,8 @@ func (s *stage) awaitInvoices(n int) {
 	}
 }
 
-// quotedFile matches a link to an example's file at the end of a paragraph, and the block that follows.
-var quotedFile = regexp.MustCompile("(?s)\\]\\(\\.\\./examples/frameworks/([^)]+)\\):\n\n```\\w*\n(.*?)```")
-
-func TestRecipePagesQuoteTheirExamples(t *testing.T) {
+func TestRecipePagesNameTheirRefusals(t *testing.T) {
 	for _, k := range stacks() {
-		for _, route := range k.routes {
-			t.Run(route.name, func(t *testing.T) {
-				page := k.page(t, route)
-				quotes := quotedFile.FindAllStringSubmatch(page, -1)
-				blocks := strings.Count(page, "```")/2 - strings.Count(page, "```sh\nrabbitonce verify")
-				must.Equal(t, "blocks that name their file", blocks, len(quotes))
-
-				for _, quote := range quotes {
-					must.Contain(t, doctest.Read(t, frameworksFolder+quote[1]), quote[2])
-				}
-			})
-		}
-
 		for header, status := range k.refusals {
 			must.Contain(t, k.page(t, k.routes[0]), header, status)
 		}

@@ -15,7 +15,6 @@ import (
 var celeryRoute = route{
 	name:     "django-celery",
 	page:     "celery",
-	envFile:  "celery.env",
 	encode:   order.asCeleryTask,
 	failures: map[string]string{"ignored": "422"},
 	raised:   "422",

@@ -143,7 +143,7 @@ func newCeleryQueue(t *testing.T, postgres *testkit.Postgres, name, settings str
 app.conf.update(imports=["shop.jobs"], task_default_queue=%q, result_backend=%q, control_queue_exclusive=True)
 %s`, name, "file://"+t.TempDir(), settings)}}
 
-	r := k.start(t, postgres, route{name: name, envFile: celeryRoute.envFile})
+	r := k.start(t, postgres, route{name: name, page: celeryRoute.page})
 	must.Succeed(t, os.CopyFS(filepath.Join(r.source, "shop"), os.DirFS("testdata/celery")))
 
 	q := r.newQueue(t)

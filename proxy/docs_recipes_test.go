@@ -1,0 +1,111 @@
+package proxy
+
+import (
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/dev/kit/doctest"
+	"rabbitonce/proxy/internal/dev/kit/must"
+)
+
+const recipeIndex = "docs/2-adopt/recipes/README.md"
+
+var (
+	// quotedExample matches a link to an example's file at the end of a paragraph, and the block that follows.
+	quotedExample = regexp.MustCompile("(?s)\\]\\(\\.\\./\\.\\./(examples/frameworks/[^)]+)\\):\n\n```\\w*\n(.*?)```")
+	recipeSQL     = regexp.MustCompile("(?s)```sql\n(.*?)```")
+	recipeSetting = regexp.MustCompile(`(?m)^(\w+)=("[^"]*"|.*)`)
+	inboxTable    = regexp.MustCompile(`CREATE TABLE processed_messages[^;]*;`)
+	sqlSpacing    = regexp.MustCompile(`(\s|--.*)+`)
+)
+
+func TestRecipesHaveTheirPartsInOrder(t *testing.T) {
+	forEachRecipe(t, func(t *testing.T, page string) {
+		must.Contain(t, doctest.Read(t, recipeIndex), "]("+path.Base(page)+")")
+
+		rest := doctest.Read(t, page)
+		for _, part := range []struct{ heading, text string }{
+			{"## The table", "```sql"},
+			{"## The inbox", "```"},
+			{"## The route", "```"},
+			{"## The settings", "/rabbitonce.env):"},
+			{"## Verify it", "```sh\nrabbitonce verify --env-file rabbitonce.env "},
+			{"## Next", "](../migration.md)"},
+		} {
+			must.Contain(t, rest, part.heading)
+			must.Contain(t, doctest.Section(t, page, part.heading), part.text)
+			_, rest, _ = strings.Cut(rest, part.heading)
+		}
+	})
+}
+
+// The examples run on schema.sql, and the tables of handler.md are tested on each database.
+func TestRecipesShowTheTestedTable(t *testing.T) {
+	firstTable := func(file string) string {
+		return sqlSpacing.ReplaceAllString(inboxTable.FindString(doctest.Read(t, file)), " ")
+	}
+	want := firstTable("docs/examples/inbox/schema.sql")
+
+	forEachRecipe(t, func(t *testing.T, page string) {
+		must.Equal(t, "the table for PostgreSQL", want, firstTable(page))
+
+		for _, block := range recipeSQL.FindAllStringSubmatch(doctest.Read(t, page), -1) {
+			must.Contain(t, doctest.Read(t, "docs/2-adopt/handler.md"), block[1])
+		}
+	})
+}
+
+func TestRecipesQuoteTheirExamples(t *testing.T) {
+	forEachRecipe(t, func(t *testing.T, page string) {
+		text := doctest.Read(t, page)
+		quotes := quotedExample.FindAllStringSubmatch(text, -1)
+
+		testedElsewhere := strings.Count(text, "```sql") + strings.Count(text, "```sh\nrabbitonce verify")
+		must.Equal(t, "blocks that name their file", strings.Count(text, "```")/2-testedElsewhere, len(quotes))
+
+		for _, quote := range quotes {
+			must.Contain(t, doctest.Read(t, "docs/"+quote[1]), quote[2])
+		}
+	})
+}
+
+func TestRecipesShowCompleteSettings(t *testing.T) {
+	forEachRecipe(t, func(t *testing.T, page string) {
+		name := strings.TrimSuffix(path.Base(page), ".md")
+		file := doctest.Read(t, "docs/examples/frameworks/"+name+"/rabbitonce.env")
+
+		must.Contain(t, doctest.Section(t, page, "## The settings"), "```\n"+file+"```")
+		must.Contain(t, file, "RABBITMQ_MANAGEMENT_URL=", "DEDUP_ID_FROM=",
+			"FORWARD_STATUS_DONE=204\n", "FORWARD_HEALTH_PATH=/", "FORWARD_HEALTH_STATUS=204\n")
+
+		var environ []string
+		for _, setting := range recipeSetting.FindAllStringSubmatch(file, -1) {
+			name, value := setting[1], strings.Trim(setting[2], `"`)
+			environ = append(environ, name+"="+value)
+
+			if name == "FORWARD_URL" {
+				must.Contain(t, doctest.Section(t, page, "## Verify it"), "--url "+value+" ")
+			}
+		}
+
+		cfg, err := config.Load(environ, "test")
+		must.Succeed(t, err)
+		must.Equal(t, "warnings", "", strings.Join(cfg.Warnings, "\n"))
+	})
+}
+
+func forEachRecipe(t *testing.T, test func(t *testing.T, page string)) {
+	t.Helper()
+	found := false
+	for _, page := range pages(t) {
+		if path.Dir(page) == path.Dir(recipeIndex) && page != recipeIndex {
+			found = true
+			t.Run(path.Base(page), func(t *testing.T) { test(t, page) })
+		}
+	}
+
+	must.Equal(t, "a recipe was found", true, found)
+}
