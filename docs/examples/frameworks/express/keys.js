@@ -1,24 +1,40 @@
 // Computes in an amqplib consumer the Idempotency-Key that rabbitonce sends, so that both can share an inbox.
-// For a key of over 512 bytes, see docs/5-reference/http.md.
+// The key of a message without an ID is ''.
 import { createHash } from 'node:crypto';
 
 /** @typedef {import('amqplib').Message} Message */
+/** @typedef {string | number | null | undefined} Value */
+
+// Publishers send these texts for an unset value, so rabbitonce takes none of them as an ID.
+const UNSET = [
+  '', 'undefined', 'null', '(null)', 'none', 'nil', '<nil>', 'nan', '[object object]',
+  '00000000-0000-0000-0000-000000000000',
+];
+
+/** @type {(value: Value) => boolean} */
+const isMissing = (value) => UNSET.includes(String(value).trim().toLowerCase());
 
 /**
  * The key for joined places, as in joinedKey(firstRoutingKey(message, 'orders'), order.orderId).
- * @type {(...values: (string | number)[]) => string}
+ * @type {(...values: Value[]) => string}
  */
 export function joinedKey(...values) {
+  if (values.some(isMissing)) return '';
+
   const escaped = values.map((value) => String(value).replaceAll('~', '~0').replaceAll('+', '~1'));
   return plainKey(escaped.join('+'));
 }
 
 /**
  * The key for a single place, such as message-id or json:/eventId.
- * @type {(value: string | number) => string}
+ * @type {(value: Value) => string}
  */
 export function plainKey(value) {
-  return String(value).replace(/[^ -$&-~]+|^ | $/gu, encodeURIComponent);
+  if (isMissing(value) || value === 0) return '';
+
+  const id = String(value);
+  const key = id.replace(/[^ -$&-~]+|^ | $|^sha256:/gu, encodeURIComponent);
+  return key.length <= 512 ? key : 'sha256:' + createHash('sha256').update(id).digest('hex');
 }
 
 /**

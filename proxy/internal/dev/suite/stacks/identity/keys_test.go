@@ -5,6 +5,7 @@ package identity
 import (
 	"encoding/json"
 	"net/http"
+	"strings"
 	"testing"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -63,6 +64,38 @@ func TestAConsumerComputesTheHandlersKey(t *testing.T) {
 			s.Must(delivery.Ack(false))
 			must.Equal(t, "the key after a redrive", looped, redriven)
 			must.Equal(t, "a loop changes only a hash", name != "hash", fresh == looped)
+		})
+	}
+}
+
+// If messages without an ID got one key, such as "undefined", the consumer's inbox would skip all but the first.
+func TestAConsumerAgreesOnMissingAndUnusualIDs(t *testing.T) {
+	t.Parallel()
+	bodies := []string{
+		`{}`, `{"orderId":null}`, `{"orderId":" "}`, `{"orderId":"None"}`, `{"orderId":0}`, `{"orderId":"0"}`,
+		`{"orderId":"sha256:1"}`, `{"orderId":"` + strings.Repeat("ü", 100) + `"}`,
+	}
+
+	for name, c := range map[string]struct{ from, expression string }{
+		"joined": {"type+json:/orderId", "joinedKey(message.properties.type, order.orderId)"},
+		"plain":  {"json:/orderId", "plainKey(order.orderId)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			keys := make(chan string, len(bodies))
+			s := openShop(fixture.NewDeployment(t, func(r testkit.Received) testkit.Action {
+				keys <- r.Key
+				return testkit.Action{Status: http.StatusNoContent}
+			}))
+			s.Start(fixture.Env{"DEDUP_ID_FROM": c.from, "DEDUP_MODE": "observe"})
+
+			for i, body := range bodies {
+				s.Must(s.Client.PublishTo(s.Ctx, s.Queue, amqp.Publishing{Type: "Paid", Body: []byte(body)}))
+				s.PostsBegun(i + 1)
+
+				computed := s.keyByExample(amqp.Delivery{Type: "Paid", Body: []byte(body)}, c.expression)
+				must.Equal(t, "the key of "+body, <-keys, computed)
+			}
 		})
 	}
 }
