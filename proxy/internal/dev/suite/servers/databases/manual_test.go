@@ -55,5 +55,10 @@ func TestStatementsOfTheManual(t *testing.T) {
 		s.exec(s.manual("docs/2-adopt/handler.md", "### Deleting old keys"))
 		s.finds("order-1", table.NotDone)
 		s.finds("ORDER-1", table.Done)
+
+		s.exec("UPDATE processed_messages SET processed_at = '2020-01-01' WHERE message_id = 'ORDER-1'")
+		s.exec(regexp.MustCompile("DELETE FROM [^`]+").FindString(doctest.Read(s, "docs/2-adopt/checklist.md")))
+		s.finds("ORDER-1", table.NotDone)
+		s.finds(long+"1", table.Done)
 	})
 }
