@@ -212,7 +212,7 @@ func (b *Broker) Pause() error { return b.process.signalAll(syscall.SIGSTOP) }
 // Resume undoes Pause.
 func (b *Broker) Resume() error { return b.process.signalAll(syscall.SIGCONT) }
 
-// SaveQueues lets all queues so far survive Kill. By itself, 3.10 notes a new quorum queue on disk only after half a second of idleness.
+// SaveQueues lets all queues so far survive Kill. By itself, a node notes a new quorum queue on disk only after half a second of idleness.
 func (b *Broker) SaveQueues(ctx context.Context) error {
 	_, err := b.Ctl(ctx, "eval", "[dets:sync(Table) || Table <- dets:all()].")
 	return err

@@ -69,6 +69,13 @@ func (s *clusterTest) declare(queue string, arguments amqp.Table) {
 	s.Eventually("the queue is declared", func() error {
 		return s.onAnyNode(func(c *testkit.Client) error { return c.DeclareQuorum(queue, arguments) })
 	})
+
+	// If a majority is killed and forgets the new queue, the survivor's member never catches up, and delivers nothing.
+	for _, node := range s.nodes {
+		if node.Running() {
+			s.Must(node.SaveQueues(s.Ctx))
+		}
+	}
 }
 
 // declareDeadLetters declares the dead-letter queue as the replica would, and returns its name.
