@@ -83,13 +83,12 @@ help: ## list the targets
 
 ##@ The jobs of CI, which .ci/run runs; most need root
 
-job-lint: lint names alerts ## check the source, the released names and the alerts
+job-lint: lint names alerts charts ## check the source, the released names, the alerts and the charts
 
 job-test: test ## run make test
 
 job-virtual: SCHEDULES = 250
-job-virtual: TEST = .
-job-virtual: simulate ## run every test of the simulation, with a sample of its random schedules
+job-virtual: long simulate model ## run what needs no server, but computes for long
 
 job-servers: BREADTH =
 job-servers: e2e ## test on Debian's RabbitMQ, Redis and databases
@@ -100,8 +99,9 @@ job-stacks: php-fpm page ## test beside php-fpm and a browser
 
 job-release: docs-commands install-check ## run the manual's commands, and install the packages
 
+job-faults: MUTATION = ^(ack-before-record|unknown-repeated-before-its-deadline|any-2xx-accepted)$$
 job-faults: FAULTS_SECONDS = 60
-job-faults: faults ## test under random faults, briefly
+job-faults: mutations faults ## test under random faults, briefly
 
 ##@ Parts of the jobs
 
