@@ -22,10 +22,12 @@ const plainPHPPage = "docs/2-adopt/recipes/php.md"
 var plainPHPStack = stack{
 	language: language{"php", runCurrentFPM},
 	inRoot:   true,
-	mistakes: []insertion{{"shop.php", "match (", `
+	mistakes: []insertion{{
+		"shop.php", "match (", `
 		// The tests that all recipes share publish through the default exchange.
 		if ($routingKey === ($_SERVER['HTTP_RABBITMQ_QUEUE'] ?? null)) $routingKey = 'order.placed';`,
-	}, {"shop.php", "db()->prepare", `
+	}, {
+		"shop.php", "db()->prepare", `
 		echo str_repeat("stray output\n", 1000);
 		if ($orderId === 'throws') throw new DomainException('the ledger is closed');
 		if ($orderId === 'parses') json_decode('<html>', flags: JSON_THROW_ON_ERROR);
