@@ -17,6 +17,7 @@ var released = []string{
 	"da987b6e2b961e5404d3cdf4a83f5ce082ac2f19",
 	"514b47b571c28828469312ae2e84a4b5db4bca33",
 	"260109143852f2f5342ba628c1c421318daea7b4",
+	"acde830e54e72bfd5b2b5383f1ea9b257597ebf6",
 }
 
 func TestReleasedAPIStillCompiles(t *testing.T) {
