@@ -16,7 +16,11 @@ const pacerSlack = 200 * time.Millisecond
 type pacer struct {
 	interval time.Duration // between two requests; 0 is unlimited
 	turn     wait.Semaphore
-	next     time.Time // earliest start of the next request; guarded by turn
+
+	// Guarded by turn:
+	next      time.Time // earliest start of the next request
+	idleAfter time.Time // a caller that arrives later than this finds the queue idle
+	restarts  bool      // the schedule begins again with the next request
 }
 
 // newPacer returns a pacer for this many requests per second. 0 is unlimited.
@@ -37,8 +41,14 @@ func (p *pacer) wait(ctx context.Context) error {
 	if p.interval == 0 {
 		return nil
 	}
+
+	arrived := time.Now()
 	if err := p.turn.Take(ctx); err != nil {
 		return err
+	}
+
+	if arrived.After(p.idleAfter) {
+		p.restartSchedule()
 	}
 
 	remaining := time.Until(p.next)
@@ -59,14 +69,24 @@ func (p *pacer) useTurn() {
 	}
 
 	now := time.Now()
-	wasIdle := now.Sub(p.next) > max(p.interval, pacerSlack)
-	if wasIdle { // idle time is not saved up for a burst
+	tooFarBehind := now.Sub(p.next) > max(p.interval, pacerSlack)
+	if p.restarts || tooFarBehind {
 		p.next = now
+		p.restarts = false
+	}
+	p.next = p.next.Add(p.interval)
+
+	p.idleAfter = p.next
+	if p.next.Before(now) { // while the pacer catches up, every caller arrives after its time
+		p.idleAfter = now.Add(p.interval)
 	}
 
-	p.next = p.next.Add(p.interval)
 	p.passTurn()
 }
+
+// restartSchedule puts a full interval after the next request, however late that request is. Time in which the queue
+// was idle or the service was busy is not saved up for a burst. The caller must have the turn.
+func (p *pacer) restartSchedule() { p.restarts = true }
 
 // passTurn lets the next caller have the turn, without counting a request.
 func (p *pacer) passTurn() { p.turn.Release() }

@@ -23,6 +23,10 @@ func (s *Slot) Admit(ctx context.Context) error {
 		limiter.opts.AddWaiting(1)
 		defer limiter.opts.AddWaiting(-1)
 
+		if s.hasTurn {
+			limiter.pacer.restartSchedule()
+		}
+
 		if err := limiter.requests.Take(ctx); err != nil {
 			return err
 		}

@@ -1,0 +1,80 @@
+package flow
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rabbitonce/proxy/internal/dev/kit/must"
+)
+
+// pacedRequest waits for the pacer and for a claim, and returns when the request starts.
+func pacedRequest(t *testing.T, p *pacer, claimTime time.Duration) time.Time {
+	must.Succeed(t, p.wait(t.Context()))
+	time.Sleep(claimTime)
+	p.useTurn()
+
+	return time.Now()
+}
+
+func TestIdleTimeBringsNoRequestsCloser(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, rate := range []float64{0.1, 1.9, 100} {
+			for _, claimTime := range []time.Duration{0, 5 * time.Millisecond} {
+				for tenths := range time.Duration(40) {
+					p := newPacer(rate)
+					idle := p.interval * tenths / 10
+					pacedRequest(t, p, claimTime)
+					pacedRequest(t, p, claimTime)
+					time.Sleep(idle)
+
+					first := pacedRequest(t, p, claimTime)
+					second := pacedRequest(t, p, claimTime)
+					if gap := second.Sub(first); gap < p.interval {
+						t.Fatalf("at %v a second, after %v idle: requests are %v apart", rate, idle, gap)
+					}
+				}
+			}
+		}
+	})
+}
+
+func TestSlowClaimsDoNotLowerTheRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPacer(100)
+		first := pacedRequest(t, p, 0)
+
+		pacedRequest(t, p, 150*time.Millisecond)
+		for range 98 {
+			pacedRequest(t, p, 5*time.Millisecond)
+		}
+
+		must.Equal(t, "the time of 100 intervals", time.Second, pacedRequest(t, p, 0).Sub(first))
+	})
+}
+
+func TestABusyServiceBringsNoRequestsCloser(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := testLimiter(t, 2, 0)
+		l.pacer = newPacer(1)
+		time.Sleep(time.Minute) // past the ramp
+
+		start := func() *Slot {
+			slot, err := l.Acquire(t.Context(), time.Now())
+			must.Succeed(t, err)
+			must.Succeed(t, slot.Admit(t.Context()))
+			slot.StartRequest()
+
+			return &slot
+		}
+
+		for _, running := range []*Slot{start(), start()} {
+			time.AfterFunc(1900*time.Millisecond, running.Release)
+		}
+
+		start().Release()
+		third := time.Now()
+		start().Release()
+		must.Equal(t, "the time between the third and the fourth request", time.Second, time.Since(third))
+	})
+}
