@@ -21,6 +21,8 @@ paths:
         The RabbitMQ- headers carry the message's origin and its AMQP properties. They and the key are percent-encoded,
         and omitted if empty. A message header whose name has at most 48 letters, digits and hyphens arrives as
         RabbitMQ-Header-NAME. The statuses have these meanings by default; see docs/5-reference/http.md#your-answer-decides.
+        FORWARD_METHOD can replace POST with PUT, PATCH or DELETE. With FORWARD_DONE_TEXT, a success needs that text in
+        the body of a 2xx, or in the Location of a redirect that FORWARD_STATUS_DONE lists; otherwise the outcome is unknown.
       x-header-prefix: RabbitMQ-Header-
       parameters:
         - name: Idempotency-Key
@@ -68,7 +70,7 @@ paths:
         - {name: tracestate, in: header, schema: {type: string}}
         - {name: baggage, in: header, schema: {type: string}}
       requestBody:
-        description: "the message's body, or the part that FORWARD_BODY selects"
+        description: "the message's body, the part that FORWARD_BODY selects, or the form, JSON or XML that its template builds"
         content:
           "*/*": {}
       responses:

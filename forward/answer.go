@@ -42,7 +42,7 @@ func (p *post) readAnswer(ctx context.Context, conn *conn) (result Result, reusa
 // readFullAnswer reads any answer with the parser of net/http. The outcome of an incomplete answer is Unknown.
 // reusable reports that the connection can carry another request.
 func (p *post) readFullAnswer(ctx context.Context, conn *conn) (result Result, reusable bool) {
-	needBody := len(p.client.failText) > 0
+	needBody := len(p.client.failText) > 0 || p.client.config.DoneText != ""
 	response, err := readFinalHeader(conn, needBody)
 	if err != nil {
 		err = p.wrapError(ctx, "after the request began to be sent", redactQuotes(err))
@@ -79,7 +79,8 @@ func (p *post) readFullAnswer(ctx context.Context, conn *conn) (result Result, r
 // description, unless the caller asks for it or this is the client's first answer.
 func (p *post) needsHeader(status int) bool {
 	ordinarySuccess := is2xx(status) && p.client.outcomes.outcome(status) == Done && p.request.Batch == 0
-	return !ordinarySuccess || p.request.Diagnose || p.request.KeepAnswer || !p.client.answered.Load()
+	dependsOnText := p.client.config.DoneText != "" // the headers say how the body is encoded
+	return !ordinarySuccess || dependsOnText || p.request.Diagnose || p.request.KeepAnswer || !p.client.answered.Load()
 }
 
 // incompleteResult returns the result of an answer that broke off with err.
@@ -107,6 +108,7 @@ func (p *post) errorExcerpt(text []byte, origin Origin) []byte {
 // excerpt returns a copy of body for Result.Excerpt, without the secret of the report URL.
 func (p *post) excerpt(body []byte) []byte {
 	body = redactReportURL(body, p.request.ReportURL) // first, because the cut could split the secret
+	body = p.client.redactEcho(body)
 
 	wantsWholeBody := p.request.Diagnose || p.request.Batch != 0
 	if !wantsWholeBody && len(body) > maxExcerpt {

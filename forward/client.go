@@ -23,6 +23,8 @@ type Request struct {
 	RoutingKey string
 	// IdempotencyKey identifies the message to the service. If it is empty, the header is omitted.
 	IdempotencyKey string
+	// RecordKey is the key of the message's record, from which {mark} is derived. It is empty without an ID.
+	RecordKey string
 	// Attempt counts the requests for this message, from 1.
 	Attempt int
 	// OutcomeUnknown says that an earlier request for this message may have succeeded.
@@ -59,7 +61,7 @@ type Request struct {
 	// Headers are the AMQP headers. Values are nil, bool, integers, floats, string, []byte, time.Time, fmt.Stringer,
 	// []any, map[string]any, or named types of these.
 	Headers map[string]any
-	// Body is sent unchanged.
+	// Body is sent unchanged, unless Config.Template builds another body from it.
 	Body []byte
 	// Message fills the placeholders {json:/POINTER} and {hash}, for which Body need not be enough. Without it, they have
 	// no value.
@@ -93,6 +95,9 @@ type Result struct {
 	// The body of an error status is unpacked and converted to UTF-8. A long web page loses its styles and scripts.
 	// With FastCGI, the excerpt also has PHP's errors unless the request succeeded.
 	Excerpt []byte
+	// PageText is the readable text of a web page or an XML fault, without secrets, at most 1 KiB. It is set for an
+	// answer that is no success, if the page marks an error or is too long for Excerpt, and with Request.Diagnose.
+	PageText string
 	// ContentType is that of the answer. It may be missing for the success of a single message, except with
 	// Request.Diagnose and in the client's first complete answer.
 	ContentType string
@@ -100,8 +105,11 @@ type Result struct {
 	Server string
 	// Location is where a redirect points, without credentials and query.
 	Location string
+	// FullLocation is the part of a redirect's Location in which FORWARD_DONE_TEXT is searched: path, query and
+	// fragment. It is set only with Request.Diagnose, because a query may contain the service's tokens.
+	FullLocation string
 	// Err says why there is no complete answer. It wraps the cause of an ended context, or ErrTimeout. It names the
-	// target without credentials. With a complete answer it is nil, ErrFailText, ErrNotOffered, ErrAmbiguous503, an
+	// target without credentials. With a complete answer it is nil, ErrFailText, ErrNoDoneText, ErrNotOffered, ErrAmbiguous503, an
 	// error that FastCGIHint explains, or says that Delivery-Action is contradictory.
 	Err error
 	// DroppedHeaders counts the message properties and headers that were too large to send.
@@ -160,6 +168,7 @@ func New(cfg Config, queue string) (*Client, error) {
 		return nil, err
 	}
 
+	cfg.Method = cfg.RequestMethod()
 	c := &Client{
 		config:   cfg,
 		queue:    queue,

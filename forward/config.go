@@ -52,6 +52,10 @@ type Config struct {
 	// Required. Its path and query may contain {queue}, {id} and a place of a message, such as {routing-key}.
 	// It may contain credentials: never print it.
 	URL string `env:"FORWARD_URL"`
+	// Method is that of the requests that carry messages: POST, PUT, PATCH or DELETE. Probes and lookups never use it.
+	Method string `env:"FORWARD_METHOD, default=POST"`
+	// Template, if set, builds the body of each request. It comes from FORWARD_BODY.
+	Template BodyTemplate `json:"-"`
 	// Timeout limits a whole request. It should exceed the service's own limit, because a timeout here is an unknown outcome.
 	Timeout time.Duration `env:"FORWARD_TIMEOUT, default=60s"`
 	// Concurrency is how many POSTs may run at once.
@@ -83,6 +87,8 @@ type Config struct {
 	StatusUnknown Statuses `env:"FORWARD_STATUS_UNKNOWN"`
 	// FailText makes a 2xx answer a failure if the first 64 KiB of its body contain it. Delivery-Action takes precedence.
 	FailText string `env:"FORWARD_FAIL_TEXT"`
+	// DoneText must be in a redirect's Location, or in the first 64 KiB of a 2xx's body. Otherwise a success counts as unknown.
+	DoneText string `env:"FORWARD_DONE_TEXT"`
 	// OnUnknown is what happens after an unknown outcome: retry, deadletter, lookup or table.
 	OnUnknown UnknownPolicy `env:"FORWARD_ON_UNKNOWN, default=retry"`
 	// UnknownMax is how many unknown outcomes a message may have before it is dead-lettered. 0 dead-letters at the first.
@@ -90,6 +96,8 @@ type Config struct {
 	// LookupURL is queried with GET if OnUnknown is lookup: 2xx means done, 404 means neither done nor in progress. It must contain
 	// {id} and may contain {queue}. It may contain credentials: never print it.
 	LookupURL string `env:"FORWARD_LOOKUP_URL"`
+	// LookupText makes the lookup a search: the work is done if the answer contains this text, with its placeholders filled.
+	LookupText string `env:"FORWARD_LOOKUP_TEXT"`
 	// WorkMax turns long work on, and limits the job of one attempt. 0 is off.
 	WorkMax time.Duration `env:"FORWARD_WORK_MAX"`
 	// Silence is how long a job may go without a report before its outcome counts as unknown.
@@ -108,6 +116,9 @@ type Config struct {
 func (c *Config) Validate() []error {
 	return slices.Concat(
 		c.checkURLs(),
+		c.checkMethod(),
+		c.checkTemplate(),
+		c.checkDoneText(),
 		c.checkLimits(),
 		c.checkHeaders(),
 		c.checkCAFile(),

@@ -18,6 +18,7 @@ func TestConfigDefaults(t *testing.T) {
 	must(t, err)
 	want := Config{URL: "http://app/", Timeout: time.Minute, Concurrency: 4, OnUnknown: UnknownRetry, UnknownMax: 3, IdempotencyKey: KeyPlain, ContentType: "auto"}
 	want.Silence = 5 * time.Minute
+	want.Method = "POST"
 	wantEqual(t, "defaults", want, got)
 	if problems := got.Validate(); len(problems) > 0 {
 		t.Errorf("defaults have problems: %v", problems)
@@ -48,7 +49,7 @@ func TestConfigValidate(t *testing.T) {
 		"headers, kept":    {func(c *Config) { c.Headers = "Connection: keep-alive" }, []string{"FORWARD_HEADERS sets Connection, which belongs to the connection and not to the message"}},
 		"headers, closed":  {func(c *Config) { c.Headers = "connection: {id}" }, []string{"FORWARD_HEADERS sets connection, which belongs to the connection and not to the message"}},
 		"headers, twice":   {func(c *Config) { c.Headers = "A: b\na: c" }, []string{"FORWARD_HEADERS sets a twice: keep one line"}},
-		"headers, unknown": {func(c *Config) { c.Headers = "A: {routingkey}" }, []string{"FORWARD_HEADERS: A has a placeholder that does not exist: use {queue}, {id}, {routing-key}, {type}, {message-id}, {correlation-id}, {header:NAME}, {json:/POINTER} or {hash}"}},
+		"headers, unknown": {func(c *Config) { c.Headers = "A: {routingkey}" }, []string{"FORWARD_HEADERS: A has a placeholder that does not exist: use {queue}, {id}, {routing-key}, {type}, {message-id}, {correlation-id}, {header:NAME}, {json:/POINTER}, {mark} or {hash}"}},
 		"headers, bytes":   {func(c *Config) { c.Headers = "A: s\x01cret" }, []string{"FORWARD_HEADERS sets A to a value with characters that HTTP cannot carry: percent-encode them"}},
 		"headers, host":    {func(c *Config) { c.Headers = "Host: a b/c" }, []string{"FORWARD_HEADERS sets Host to an invalid value: use a host name with an optional port, the same for all messages"}},
 		"health":           {func(c *Config) { c.HealthPath = "healthz" }, []string{errHealthPath.Error()}},

@@ -44,7 +44,7 @@ func TestHostHeader(t *testing.T) {
 		"unix:/run/service.sock:/messages": "localhost",
 	} {
 		client := newTestClient(t, raw)
-		head, _ := client.appendHead(nil, "/", &Request{}, time.Time{})
+		head, _ := client.appendHead(nil, "/", client.headers.Load(), &Request{}, time.Time{})
 		if !strings.Contains(string(head), "\r\nHost: "+want+"\r\n") {
 			t.Errorf("%s: want Host %s in\n%s", raw, want, head)
 		}

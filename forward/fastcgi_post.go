@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
-	"net/http"
 	"strings"
 
 	"rabbitonce/forward/internal/fastcgi"
@@ -24,15 +23,14 @@ type fastCGI struct{ script fastcgi.Script }
 // dropped counts the headers that were too large to send.
 func (f fastCGI) encode(p *post, uri string) (dropped int, err error) {
 	// Write the same header lines as for HTTP, and convert them.
-	headers := p.client.headers.Load()
 	lines := headerWriter{text: p.head[:0]}
-	dropped = p.client.writeHeaders(&lines, headers, p.request, p.deadline)
+	dropped = p.client.writeHeaders(&lines, p.headers, p.request, p.deadline)
 
 	request := fastcgi.Request{
 		Script:        f.script,
-		Method:        http.MethodPost,
+		Method:        p.client.config.Method,
 		URI:           uri,
-		Host:          headers.encodedHost,
+		Host:          p.headers.encodedHost,
 		ContentLength: len(p.request.Body),
 	}
 	for line := range strings.Lines(string(lines.text)) {
@@ -82,6 +80,9 @@ func (fastCGI) readAnswer(ctx context.Context, p *post, conn *conn) (result Resu
 		p.logStderr(answer.Stderr)
 	} else {
 		result.Excerpt = p.addPHPErrors(result.Excerpt, &answer)
+		if result.PageText != "" {
+			result.PageText = string(p.addPHPErrors([]byte(result.PageText), &answer))
+		}
 	}
 
 	return result, false

@@ -3,7 +3,6 @@ package forward
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -21,12 +20,12 @@ const (
 )
 
 // appendHead appends the request line and all headers. It also returns how many headers were too large to send.
-func (c *Client) appendHead(b []byte, uri string, r *Request, deadline time.Time) (head []byte, dropped int) {
-	b = append(b, "POST "...)
+func (c *Client) appendHead(b []byte, uri string, headers *queueHeaders, r *Request, deadline time.Time) (head []byte, dropped int) {
+	b = append(b, c.config.Method...)
+	b = append(b, ' ')
 	b = append(b, uri...)
 	b = append(b, " HTTP/1.1\r\n"...)
 
-	headers := c.headers.Load()
 	w := headerWriter{text: b}
 	w.add("Host", headers.encodedHost)
 	dropped = c.writeHeaders(&w, headers, r, deadline)
@@ -56,12 +55,12 @@ func (c *Client) writeHeaders(w *headerWriter, headers *queueHeaders, r *Request
 
 	for _, header := range headers.dynamic {
 		// A key such as {queue}:{id} would be the same for all messages without an ID.
-		if r.IdempotencyKey == "" && slices.Contains(header.value.placeholders(), "id") {
+		if r.IdempotencyKey == "" && header.value.needsID() {
 			continue
 		}
 
 		c.warnings.checkHeaderCase(header.value, r)
-		value := header.value.fill(r, encodeValue)
+		value := header.value.fillHeader(r)
 		if len(value) > maxCustomValue {
 			dropped++
 			continue
@@ -111,11 +110,11 @@ func writeEnvelopeHeaders(w *headerWriter, r *Request) {
 // customType comes from FORWARD_HEADERS, and replaces the message's type if it yields a valid one.
 func (c *Client) writeContentHeaders(w *headerWriter, customType template, r *Request) {
 	contentType, encoding := contentHeaders(r.ContentType, r.ContentEncoding, r.Body, c.config.ContentType)
-	if encoding == "" {
+	if encoding == "" && c.config.Template == nil {
 		encoding = celeryEncoding(r)
 	}
 
-	override := customType.fill(r, encodeValue)
+	override := customType.fillHeader(r)
 	if hasTypeAndSubtype(override) && len(override) <= maxCustomValue {
 		contentType = override
 	} else {

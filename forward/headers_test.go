@@ -133,7 +133,7 @@ func FuzzHeaders(f *testing.F) {
 		if size > maxMessageHeaderBytes || len(header["Idempotency-Key"]) > 0 && len(header["Idempotency-Key"][0]) > maxKey {
 			t.Fatalf("out of bounds: %d bytes of message headers", size)
 		}
-		head, _ := client.appendHead(nil, "/", r, time.Unix(0, 0))
+		head, _ := client.appendHead(nil, "/", client.headers.Load(), r, time.Unix(0, 0))
 		checkRead(t, append(head, body...), len(header), body, id)
 	})
 }

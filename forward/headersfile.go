@@ -31,6 +31,9 @@ func (c *Client) setHeaders(text string) error {
 	if err != nil {
 		return err
 	}
+	if err := c.config.checkTemplateHeaders(&headers); err != nil {
+		return err
+	}
 	headers.secrets = c.findSecrets(custom)
 
 	c.headers.Store(&headers)

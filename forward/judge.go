@@ -68,6 +68,9 @@ func (p *post) classifyAnswer(status int, header http.Header, body []byte) Resul
 	if is3xx(status) {
 		result.Location = p.client.redactLocation(header.Get("Location"))
 	}
+	if is3xx(status) && p.request.Diagnose {
+		result.FullLocation = p.client.Redact(searchedLocation(header))
+	}
 
 	// These headers show whether a proxy answered. An ordinary success does without them.
 	if result.Outcome != Done || p.needsHeader(status) {
@@ -86,7 +89,7 @@ func (p *post) classifyAnswer(status int, header http.Header, body []byte) Resul
 }
 
 // applyBodyRules corrects the result of a complete answer by its body, and adds the excerpt. FORWARD_FAIL_TEXT makes
-// the outcome Fail, and a proxy's ambiguous 503 page makes it Unknown.
+// the outcome Fail. A missing FORWARD_DONE_TEXT, or a proxy's ambiguous 503 page, makes it Unknown.
 // header is nil for a simple answer, which has no header that affects the outcome.
 func (p *post) applyBodyRules(result Result, header http.Header, body []byte) Result {
 	failTextAt := p.client.findFailText(result.Status, body)
@@ -95,16 +98,28 @@ func (p *post) applyBodyRules(result Result, header http.Header, body []byte) Re
 		if failTextAt > maxExcerpt/2 { // the dead letter should show the error, not the page before it
 			body = body[failTextAt:]
 		}
+		result.Excerpt = p.excerpt(body)
+		return result
+	}
+
+	if result.Outcome == Done && p.client.lacksDoneText(result.Status, header, body) {
+		result.override(Unknown, ErrNoDoneText)
 	}
 
 	if result.Outcome == Done || result.Status < http.StatusMultipleChoices {
 		result.Excerpt = p.excerpt(body)
+		if !result.Succeeded() || p.request.Diagnose {
+			result.PageText = p.pageText(result.Status, readable.Decode(header, body, maxAnswerBody))
+		}
 		return result
 	}
 
 	page := readable.Decode(header, body, p.request.answerLimit())
 	result.Origin = originOf(result.Status, page)
 	result.Excerpt = p.errorExcerpt(page, result.Origin)
+	if result.Origin == FromService {
+		result.PageText = p.pageText(result.Status, page)
+	}
 
 	// A 503 is a deferral by default, which says that nothing was done. This page does not prove that.
 	meaningIsGiven := p.client.outcomes.lists503 || requestedOutcome(header) != Unknown

@@ -18,9 +18,11 @@ const maxSmallBody = 16 << 10
 type post struct {
 	client        *Client
 	request       *Request
+	headers       *queueHeaders // read once, so that a cookie and its token in the body rotate together
 	deadline      time.Time
 	head          []byte // request line, headers and a small body
 	largeBody     []byte // a body above maxSmallBody, which is written separately
+	bodyBuffer    []byte // for rendering a small body
 	answerBuffer  []byte // for reading the answer's body
 	permitRefused bool   // the latest call of Request.Permit returned an error
 }
@@ -42,6 +44,13 @@ func (c *Client) Post(ctx context.Context, r *Request) Result {
 
 	p := c.acquirePost(r, timeout)
 	defer p.release()
+
+	if err := p.renderBody(); err != nil {
+		return Result{Outcome: Reject, Err: err}
+	}
+	if len(p.request.Body) > maxSmallBody {
+		p.largeBody = p.request.Body
+	}
 
 	dropped, err := c.protocol.encode(p, uri)
 	if err != nil {
@@ -66,9 +75,7 @@ func (c *Client) acquirePost(r *Request, timeout time.Duration) *post {
 	p := c.posts.Get().(*post)
 	p.request = r
 	p.deadline = time.Now().Add(timeout)
-	if len(r.Body) > maxSmallBody {
-		p.largeBody = r.Body
-	}
+	p.headers = c.headers.Load()
 	return p
 }
 
@@ -77,6 +84,7 @@ func (p *post) release() {
 	*p = post{
 		client:       p.client,
 		head:         p.head,
+		bodyBuffer:   p.bodyBuffer,
 		answerBuffer: p.answerBuffer,
 	}
 	p.client.posts.Put(p)
@@ -131,7 +139,7 @@ func (p *post) acquireConn(ctx context.Context) (*conn, error) {
 // releaseConn pools an intact connection, or closes it if the settings or the answer forbid its reuse.
 func (p *post) releaseConn(conn *conn, result *Result) {
 	switch {
-	case p.client.headers.Load().closeConn,
+	case p.headers.closeConn,
 		result.Status == http.StatusMisdirectedRequest,  // RFC 9110, 15.5.20
 		result.Status == http.StatusInternalServerError, // after an exception, uvicorn closes without saying so
 		result.Outcome == Accepted:                      // the thread that serves this connection may run the job

@@ -25,7 +25,7 @@ type http1 struct{}
 
 // encode sets p.head to the HTTP request, including a small body. dropped counts the headers that were too large.
 func (http1) encode(p *post, uri string) (dropped int, err error) {
-	p.head, dropped = p.client.appendHead(p.head[:0], uri, p.request, p.deadline)
+	p.head, dropped = p.client.appendHead(p.head[:0], uri, p.headers, p.request, p.deadline)
 	if len(p.largeBody) == 0 {
 		p.head = append(p.head, p.request.Body...)
 	}

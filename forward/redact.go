@@ -24,6 +24,9 @@ func (c *Client) findSecrets(custom []customHeader) []string {
 	if c.health != nil {
 		secrets = append(secrets, urlSecrets(c.health, "")...) // a health path has no credentials of its own
 	}
+	if c.config.Template != nil {
+		secrets = append(secrets, c.config.Template.Secrets()...)
+	}
 
 	for _, header := range custom {
 		if slices.Contains(publicHeaders, header.name) {
@@ -76,6 +79,15 @@ func (c *Client) Redact(text string) string {
 		text = strings.ReplaceAll(text, secret, "***")
 	}
 	return text
+}
+
+// redactEcho removes the configured secrets from the answer of an application that was not written for rabbitonce.
+// Such an application may echo a refused request, and its answers are quoted in the log.
+func (c *Client) redactEcho(body []byte) []byte {
+	if c.config.Template == nil && c.config.DoneText == "" {
+		return body
+	}
+	return []byte(c.Redact(string(body)))
 }
 
 // redactLocation shortens a Location header for the log, or returns "" if it is invalid. It drops credentials, query

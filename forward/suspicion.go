@@ -30,6 +30,7 @@ func (c *Client) newDetector() *suspicious.Detector {
 	return &suspicious.Detector{
 		FailText:     c.failText,
 		ListsDone:    len(c.config.StatusDone) > 0,
+		HasDoneText:  c.config.DoneText != "",
 		MissingRoute: c.target.php != nil && c.target.php.script.LacksRoute(),
 	}
 }

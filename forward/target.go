@@ -204,15 +204,29 @@ func (t *target) requestURI(r *Request) (string, error) {
 
 // urlFor returns the target's URL with the placeholders filled from a message.
 func (t *target) urlFor(r *Request) (*url.URL, error) {
-	path, err := t.path.fillPath(r)
+	filled, err := t.urlWith(r.placeholderValue)
+	if err == nil {
+		return filled, nil
+	}
+
+	for _, name := range t.path.placeholders() {
+		if hint := r.caseHint(name); hint != "" {
+			return nil, fmt.Errorf("%w; %s", err, hint)
+		}
+	}
+	return nil, err
+}
+
+// urlWith returns the target's URL with each placeholder replaced by its escaped value.
+func (t *target) urlWith(valueOf func(name string) string) (*url.URL, error) {
+	path, err := t.path.fillPath(valueOf)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", t.variable, err)
 	}
 
-	query := t.query.fill(r, url.QueryEscape)
-	if size := len(path) + len(query); size > maxURI {
-		return nil, fmt.Errorf("%s: %w: its path and query would have %d bytes, more than %d",
-			t.variable, errNoURL, size, maxURI)
+	query := t.query.fillQuery(valueOf)
+	if len(path)+len(query) > maxURI {
+		return nil, fmt.Errorf("%s: %w: its path and query would have more than %d bytes", t.variable, errNoURL, maxURI)
 	}
 
 	parsed, err := url.Parse("http://host" + path + query) // only the path and query are used

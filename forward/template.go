@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -25,7 +26,7 @@ var (
 	jsonPlace = regexp.MustCompile(`^json:/(?:[^~]|~[01])*$`)
 
 	errPlaceholder = errors.New("has a placeholder that does not exist: use {queue}, {id}, {routing-key}, {type}, " +
-		"{message-id}, {correlation-id}, {header:NAME}, {json:/POINTER} or {hash}")
+		"{message-id}, {correlation-id}, {header:NAME}, {json:/POINTER}, {mark} or {hash}")
 	errNoURL = errors.New("cannot build the URL for this message")
 )
 
@@ -61,7 +62,7 @@ func parseTemplate(text, queue string, escape func(string) string) (parsed templ
 // isMessagePlaceholder reports whether {name} stands for a value of the message.
 func isMessagePlaceholder(name string) bool {
 	switch name {
-	case "id", "routing-key", "routing_key", "type", "message-id", "correlation-id", "hash":
+	case "id", "mark", "routing-key", "routing_key", "type", "message-id", "correlation-id", "hash":
 		return true
 	}
 
@@ -83,29 +84,37 @@ func (t template) expand(value func(placeholder string) string) string {
 	return b.String()
 }
 
-// fill inserts the escaped values of a message.
-func (t template) fill(r *Request, escape func(string) string) string {
-	return t.expand(func(name string) string { return escape(r.placeholderValue(name)) })
+// fillHeader inserts the escaped values of a message. A result of more than maxCustomValue bytes may be incomplete.
+func (t template) fillHeader(r *Request) string {
+	return t.expand(func(name string) string { return encodeValue(cutAbove(r.placeholderValue(name), maxCustomValue)) })
 }
 
-// fillPath inserts each value of a message as one path segment. The error describes the first unusable value.
-func (t template) fillPath(r *Request) (string, error) {
+// fillQuery inserts escaped values. A result of more than maxURI bytes may be incomplete.
+func (t template) fillQuery(valueOf func(name string) string) string {
+	return t.expand(func(name string) string { return url.QueryEscape(cutAbove(valueOf(name), maxURI)) })
+}
+
+// fillPath is like fillQuery, but inserts each value as one path segment. The error describes the first unusable value.
+func (t template) fillPath(valueOf func(name string) string) (string, error) {
 	var firstErr error
 	path := t.expand(func(name string) string {
-		value := r.placeholderValue(name)
-
-		err := checkSegment(name, value)
-		if hint := r.caseHint(name); err != nil && hint != "" {
-			err = fmt.Errorf("%w; %s", err, hint)
-		}
+		value := valueOf(name)
 		if firstErr == nil {
-			firstErr = err
+			firstErr = checkSegment(name, value)
 		}
 
-		return url.PathEscape(value)
+		return url.PathEscape(cutAbove(value, maxURI))
 	})
 
 	return path, firstErr
+}
+
+// cutAbove shortens a value that exceeds limit, so that it still does. Escaping all of it could triple a huge value.
+func cutAbove(value string, limit int) string { return value[:min(len(value), limit+1)] }
+
+// needsID reports whether the template has a placeholder that is empty for a message without an ID.
+func (t template) needsID() bool {
+	return slices.ContainsFunc(t, func(part templatePart) bool { return part.placeholder == "id" || part.placeholder == "mark" })
 }
 
 // sample inserts a harmless letter for each placeholder, so that the literal text can be validated.
@@ -136,6 +145,8 @@ func (r *Request) placeholderValue(name string) string {
 		return r.Type
 	case "id":
 		return r.IdempotencyKey
+	case "mark":
+		return Mark(r.RecordKey)
 	case "message-id":
 		return r.MessageID
 	case "correlation-id":

@@ -106,7 +106,7 @@ const redacted = "***"
 // withoutSecrets hides secrets, and the credentials that headers and URLs can contain.
 func withoutSecrets(name, value string, fieldType reflect.Type) string {
 	switch {
-	case fieldType == reflect.TypeFor[secure.Secret](), name == "FORWARD_HEADERS":
+	case fieldType == reflect.TypeFor[secure.Secret](), name == "FORWARD_HEADERS", name == "FORWARD_BODY" && mayBeTemplate(value):
 		return redacted
 	case strings.HasSuffix(name, "_URL"), strings.HasSuffix(name, "_ENDPOINT"):
 		return urlWithoutSecrets(value)

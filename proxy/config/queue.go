@@ -24,6 +24,7 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 		c.warnOfUncheckedReject(&q)
 	}
 	c.warnOfUnusedHealthStatus(&q)
+	c.warnOfRepeatsWithoutDoneText(&q)
 	q.checkQueueNames(env)
 	q.checkReplies(env)
 
@@ -60,6 +61,7 @@ func decodeQueue(env *environment, name string) Queue {
 	env.decode(&q)
 
 	q.Forward.HeadersFile, _ = env.lookupFile("FORWARD_HEADERS")
+	q.Forward.Template = q.Body.template
 	env.report(q.Dedup.Validate()...)
 	env.report(validateForward(q.Forward, name)...)
 	env.report(q.validate()...)
@@ -107,6 +109,14 @@ func (c *Config) warnOfUnusedHealthStatus(q *Queue) {
 	if len(q.Forward.HealthStatus) > 0 && q.Forward.HealthPath == "" {
 		c.warnf("FORWARD_HEALTH_STATUS of queue %s has no effect, "+
 			"so a login or maintenance page does not hold the queue: set FORWARD_HEALTH_PATH too", q.Name)
+	}
+}
+
+func (c *Config) warnOfRepeatsWithoutDoneText(q *Queue) {
+	repeats := q.Forward.OnUnknown == forward.UnknownRetry && q.Forward.UnknownMax > 0
+	if q.Forward.DoneText != "" && repeats {
+		c.warnf("FORWARD_DONE_TEXT of queue %s: a message whose answer lacks the text is sent again, "+
+			"so a wrong text repeats finished work: set FORWARD_ON_UNKNOWN=deadletter or lookup", q.Name)
 	}
 }
 

@@ -115,7 +115,7 @@ type Queue struct {
 	DeadLetterQueue string `env:"DEADLETTER_QUEUE, default={queue}.dead"`
 	// Ordering is none, queue (one message at a time) or key:SOURCE (one at a time per key; SOURCE as in DEDUP_ID_FROM).
 	Ordering Ordering `env:"ORDERING, default=none"`
-	// Body selects the request body: raw (the whole message) or json:/POINTER (one JSON value, byte for byte).
+	// Body selects the request body: raw (the whole message), json:/POINTER (one JSON value, byte for byte) or a template.
 	Body BodySource `env:"FORWARD_BODY, default=raw"`
 	// BrakeAfter is how many failures in a row turn on the brake, which first holds only retries. 0 is off.
 	BrakeAfter int `env:"FORWARD_BRAKE_AFTER, default=20"`

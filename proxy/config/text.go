@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"unicode"
 )
@@ -20,6 +21,11 @@ func (e *environment) readVariable(name string) (value string, found bool) {
 	switch {
 	case set && fileSet:
 		e.problem(name, "is set, and so is %s_FILE: keep one of the two", name)
+	case set && inQuotes(value) && strings.HasSuffix(name, "_TEXT"):
+		if !quotesBelongToText(value) {
+			e.problem(name, "the value is in quotes: remove them. If they are part of the text, "+
+				"add the character before or after them, or use %s_FILE", name)
+		}
 	case set && inQuotes(value) && !isCredential(name): // quotes may be part of a password
 		e.problem(name, "the value is in quotes: remove them (unlike a shell, "+
 			"`docker run --env-file` and `env $(cat FILE)` keep them)")
@@ -103,6 +109,16 @@ func inQuotes(value string) bool {
 
 	opensQuote := value[0] == '"' || value[0] == '\''
 	return opensQuote && value[len(value)-1] == value[0]
+}
+
+var quotedPlaceholder = regexp.MustCompile(`^"\{[^{}]+\}"$`)
+
+// quotesBelongToText tells a piece of JSON, such as "status":"ok" or "{id}", from a value that was quoted for a shell.
+// Only {mark} may stand alone, so only its quotes can be a shell's.
+func quotesBelongToText(value string) bool {
+	quote := value[:1]
+	hasInnerQuotes := strings.Count(value, quote) > 2 && !strings.Contains(value, `\`+quote)
+	return hasInnerQuotes || (quotedPlaceholder.MatchString(value) && value != `"{mark}"`)
 }
 
 func isCredential(name string) bool {

@@ -8,6 +8,7 @@ import (
 
 	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/base/bodytemplate"
 )
 
 // DeadLetterMode says how a message is dead-lettered.
@@ -78,25 +79,25 @@ func (o Ordering) Enabled() bool { return o.text != "" }
 // Strict reports whether the whole queue is processed in order.
 func (o Ordering) Strict() bool { return o.text == "queue" }
 
-// BodySource selects the request body: the whole message, or one value of its JSON.
+// BodySource selects the request body: the whole message, one value of its JSON, or a template.
 type BodySource struct {
-	text string   // the value of FORWARD_BODY
-	part *id.Part // nil for the whole message
+	text     string               // the value of FORWARD_BODY, redacted for a template
+	part     *id.Part             // nil except for json:/POINTER
+	template forward.BodyTemplate // nil except for a template
 }
 
-// EnvDecode parses raw or json:/POINTER. It implements envconfig's decoder.
+// EnvDecode parses raw, json:/POINTER or a template. It implements envconfig's decoder.
 func (b *BodySource) EnvDecode(text string) error {
 	*b = BodySource{text: text}
 	if text == "" || text == "raw" {
 		return nil
 	}
 
-	pointer, ok := strings.CutPrefix(text, "json:")
-	if !ok {
-		return fmt.Errorf("%q is neither raw nor json:/POINTER, like json:/message", text)
+	if mayBeTemplate(text) {
+		return b.decodeTemplate(text)
 	}
 
-	part, err := id.ParsePart(pointer)
+	part, err := id.ParsePart(strings.TrimPrefix(text, "json:"))
 	if err != nil {
 		return fmt.Errorf("%q: %w", text, err)
 	}
@@ -104,15 +105,37 @@ func (b *BodySource) EnvDecode(text string) error {
 	return nil
 }
 
-// String is the text of FORWARD_BODY.
+// mayBeTemplate reports whether a value of FORWARD_BODY may contain secrets. That includes a mistyped template.
+func mayBeTemplate(text string) bool { return text != "raw" && !strings.HasPrefix(text, "json:/") }
+
+func (b *BodySource) decodeTemplate(text string) error {
+	b.text = redacted
+	if !bodytemplate.IsTemplate(text) {
+		return errors.New("the value is neither raw nor json:/POINTER, like json:/message, " +
+			"nor a template that begins with form:, xml:, json:{ or json:[")
+	}
+
+	template, err := bodytemplate.Parse(text)
+	if err != nil {
+		return err
+	}
+	b.template = template
+	return nil
+}
+
+// String is the text of FORWARD_BODY, or *** for a template.
 func (b BodySource) String() string { return b.text }
 
 var errNoPart = errors.New("the message has no JSON body with the value that FORWARD_BODY names")
 
 // Extract returns the body and content type to send for a message. A whole message keeps its content type. A value
 // taken out of a message is sent as JSON, unless configuredType (FORWARD_CONTENT_TYPE) names another type: the content
-// type of an envelope does not describe a value inside it.
+// type of an envelope does not describe a value inside it. With a template, it returns the whole message, from which
+// forward.Client builds the body.
 func (b BodySource) Extract(body []byte, contentType, configuredType string) (sent []byte, sentType string, err error) {
+	if b.template != nil {
+		return unwrapAMQPValue(body), contentType, nil
+	}
 	if b.part == nil {
 		return body, contentType, nil
 	}

@@ -158,6 +158,18 @@ func destinationName(exchange, key, queue string) string {
 	return strings.Join(parts, ":")
 }
 
+// MethodKey is the attribute for a request's method. Add it to the target of StartPost, which otherwise assumes POST.
+const MethodKey attribute.Key = "http.request.method"
+
+func methodOf(target []attribute.KeyValue) string {
+	for _, pair := range target {
+		if pair.Key == MethodKey {
+			return pair.Value.AsString()
+		}
+	}
+	return "POST"
+}
+
 // StartPost starts the span of a request and sets the request's trace headers. target is the result of SpanTarget. It
 // returns nil if tracing is off or there is no parent.
 func (t *Tracer) StartPost(parent trace.Span, request *forward.Request, target []attribute.KeyValue) trace.Span {
@@ -165,8 +177,9 @@ func (t *Tracer) StartPost(parent trace.Span, request *forward.Request, target [
 		return nil
 	}
 
+	method := methodOf(target)
 	attributes := []attribute.KeyValue{
-		attribute.String("http.request.method", "POST"),
+		MethodKey.String(method),
 		attribute.Int("rabbitonce.attempt", request.Attempt),
 		attribute.Bool("rabbitonce.outcome_unknown", request.OutcomeUnknown),
 	}
@@ -176,7 +189,7 @@ func (t *Tracer) StartPost(parent trace.Span, request *forward.Request, target [
 	}
 
 	parentCtx := trace.ContextWithSpan(context.Background(), parent)
-	ctx, span := t.tracer.Start(parentCtx, "POST",
+	ctx, span := t.tracer.Start(parentCtx, method,
 		trace.WithSpanKind(trace.SpanKindClient),
 		trace.WithAttributes(attributes...),
 	)

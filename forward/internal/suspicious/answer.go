@@ -72,6 +72,13 @@ func (a *Answer) isLoginOrFile() bool {
 	return isFile || fileTag.Match(a.headerValue("Etag")) || passwordField.Match(a.Body)
 }
 
+// loginLocation matches a URL with a word for a login before its query. /authors/ and /blogindex have none.
+var loginLocation = regexp.MustCompile(`(?i)^[^?#]*(\b|_)(log[-_]?[io]n|sign[-_]?in|sso|o?auth2?|authorize|sessions?/new)(\b|_)`)
+
+func (a *Answer) redirectsToLogin() bool {
+	return a.Status/100 == 3 && loginLocation.Match(a.headerValue("Location"))
+}
+
 // isEmpty200FromProxy reports whether the answer is an empty 200 that a proxy seems to have sent without the service.
 func (a *Answer) isEmpty200FromProxy() bool {
 	isEmpty200 := a.Status == http.StatusOK && len(a.Body) == 0

@@ -13,6 +13,7 @@ const baselineSize = 20
 type Detector struct {
 	FailText     []byte // FORWARD_FAIL_TEXT
 	ListsDone    bool   // FORWARD_STATUS_DONE is set
+	HasDoneText  bool   // FORWARD_DONE_TEXT is set
 	MissingRoute bool   // the URL names a front controller without a route
 
 	pages          baseline     // learns that successes are not web pages
@@ -38,6 +39,10 @@ func (d *Detector) Detect(a *Answer) Kind {
 		return daprStatus
 	case a.hasEarlyOutput():
 		return earlyOutput
+	case d.HasDoneText: // the text has confirmed the work, whatever the page looks like
+		return None
+	case a.redirectsToLogin():
+		return loginRedirect
 	case a.Status/100 != 2: // a success by the user's choice, such as 409 with the framework's error page
 		return None
 	}

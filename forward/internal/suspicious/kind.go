@@ -15,6 +15,7 @@ const (
 	webPage
 	proxyAnswer
 	statusChanged
+	loginRedirect
 	kindCount
 )
 
@@ -55,6 +56,11 @@ var texts = [kindCount]struct{ name, what, remedy string }{
 		name:   "web-page",
 		what:   "a web page counted as success",
 		remedy: "check whether a login, maintenance or start page answers at FORWARD_URL; " + remedyOnly204,
+	},
+	loginRedirect: {
+		name:   "login-redirect",
+		what:   "a redirect to a login counted as success",
+		remedy: "renew the login in FORWARD_HEADERS, and set FORWARD_DONE_TEXT to a part of the Location that only a success has",
 	},
 	proxyAnswer: {
 		name:   "proxy-answer",

@@ -118,7 +118,7 @@ var (
 	// requestSetting matches the variables that shape requests, and addressSetting those of them that lead to a server.
 	requestSetting = regexp.MustCompile(`^(RABBITONCE_)?(QUEUE_\w+_)?` +
 		`(FORWARD_\w+|ORDERING|DEDUP_(MODE|ON_MISSING_ID)(_FILE)?)=`)
-	addressSetting = regexp.MustCompile(`^\w*FORWARD_(URL|LOOKUP_URL|TABLE\w*|ON_UNKNOWN)(_FILE)?=`)
+	addressSetting = regexp.MustCompile(`^\w*FORWARD_(URL|LOOKUP_(URL|TEXT)|TABLE\w*|ON_UNKNOWN)(_FILE)?=`)
 )
 
 // queueSettings returns the settings under which the sidecar would send to url, which is the value of a flag.

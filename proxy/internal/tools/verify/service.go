@@ -187,10 +187,16 @@ func (s *service) newRequest(m *message) (*forward.Request, error) {
 		headers[name] = m.fill(value)
 	}
 
+	var recordKey string
+	if m.key != "" { // each queue has its own records, and so its own marks
+		recordKey = id.Key(s.settings.Dedup.Prefix, m.queue, id.ID{Value: m.key})
+	}
+
 	return &forward.Request{
 		Queue:          m.queue,
 		RoutingKey:     cmp.Or(m.fill(s.options.RoutingKey), s.settings.Name),
 		IdempotencyKey: m.key,
+		RecordKey:      recordKey,
 		MessageID:      m.key,
 		Attempt:        m.attempts,
 		OutcomeUnknown: m.unknown,
@@ -278,7 +284,7 @@ func (s *service) deliver(ctx context.Context, m *message) error {
 func (s *service) describe(result forward.Result) string {
 	detail := answer.ErrText(result.Err)
 	if detail == "" && result.Outcome != forward.Done {
-		detail = answer.FirstLine(s.redact(string(result.Excerpt)))
+		detail = answer.FirstLine(s.redact(string(result.Response())))
 	}
 	detail = answer.OneLine(s.redact(detail)) // again, because FirstLine unescapes a page's title
 

@@ -56,7 +56,7 @@ func (r *Recorder) newDeadLetter(reason dedup.Reason, result *forward.Result) me
 
 	if posted {
 		deadLetter.Status = result.Status
-		deadLetter.Response = result.Excerpt
+		deadLetter.Response = result.Response()
 		deadLetter.Problem = answer.ErrText(result.Err)
 	}
 
@@ -172,7 +172,7 @@ func (r *Recorder) deadLetterUnclaimed(reason dedup.Reason, result forward.Resul
 		Reason:     reason,
 		Attempts:   m.Unclaimed.Attempts,
 		Status:     result.Status,
-		Response:   result.Excerpt,
+		Response:   result.Response(),
 		Problem:    answer.ErrText(result.Err),
 		KeepRecord: true,
 	}

@@ -16,10 +16,10 @@ import (
 const unlistedShownFor = 15 * time.Minute
 
 // confirmsNothing reports whether an answer is a 2xx whose status FORWARD_STATUS_DONE lacks, or that lacks a batch's
-// list of outcomes. Login and maintenance pages answer like that.
+// list of outcomes, or a success that lacks FORWARD_DONE_TEXT. Login and maintenance pages answer like that.
 func confirmsNothing(result forward.Result) bool {
 	lacksList := result.Status/100 == 2 && errors.Is(result.Err, batchcodec.ErrNotListed)
-	return result.IsUnlisted2xx() || lacksList
+	return result.IsUnlisted2xx() || lacksList || errors.Is(result.Err, forward.ErrNoDoneText)
 }
 
 // explainUnlisted returns the cause of a 2xx that confirms nothing. If the health path fails, something other than the
@@ -31,7 +31,7 @@ func (w *Watch) explainUnlisted(ctx context.Context, result forward.Result) deli
 		return delivery.CauseOtherPage
 	}
 
-	if len(w.cfg.StatusDone) > 0 && !w.cfg.Batches() { // a batch without a list gets other advice
+	if len(w.cfg.StatusDone) > 0 && !w.cfg.Batches() && result.IsUnlisted2xx() { // a missing list or text gets other advice
 		w.noteUnlisted(result)
 	}
 	return delivery.CauseRequest

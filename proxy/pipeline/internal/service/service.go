@@ -46,13 +46,16 @@ type Options struct {
 
 // New returns the Service of a queue.
 func New(opts Options) *Service {
+	spanTarget := tracing.SpanTarget(opts.Cfg.Forward.URL, opts.Transport.Target())
+	spanTarget = append(spanTarget, tracing.MethodKey.String(opts.Cfg.Forward.RequestMethod()))
+
 	return &Service{
 		Transport:  opts.Transport,
 		Gate:       opts.Gate,
 		cfg:        opts.Cfg,
 		telemetry:  opts.Telemetry,
 		tracer:     opts.Tracer,
-		spanTarget: tracing.SpanTarget(opts.Cfg.Forward.URL, opts.Transport.Target()),
+		spanTarget: spanTarget,
 	}
 }
 
@@ -78,6 +81,7 @@ func (s *Service) NewRequest(m *message.Message, attempt int, outcomeUnknown boo
 		RoutingKey: cmp.Or(firstKey, m.RoutingKey),
 
 		IdempotencyKey: m.ID.Value,
+		RecordKey:      m.Key,
 		Attempt:        attempt,
 		OutcomeUnknown: outcomeUnknown,
 		Timeout:        s.cfg.Forward.Timeout,

@@ -1,0 +1,102 @@
+package forward
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// BodyTemplate builds the body of a request from a message.
+type BodyTemplate interface {
+	// Render returns the body, and may reuse the memory of buffer. valueOf returns the text of a placeholder, or "".
+	// An error rejects the message without a request.
+	Render(buffer, message []byte, valueOf func(placeholder string) string) ([]byte, error)
+	// Placeholders returns the names that the template uses, without braces.
+	Placeholders() []string
+	// ContentType returns the media type of the bodies.
+	ContentType() string
+	// Secrets returns the texts that must not be shown if the service echoes them.
+	Secrets() []string
+}
+
+// requestHeaderPrefix begins a placeholder for a line of FORWARD_HEADERS.
+const requestHeaderPrefix = "request-header:"
+
+// IsBodyPlaceholder reports whether a BodyTemplate can use {name}.
+func IsBodyPlaceholder(name string) bool {
+	if header, ok := strings.CutPrefix(name, requestHeaderPrefix); ok {
+		return fieldName.MatchString(header)
+	}
+	return name == "queue" || isMessagePlaceholder(name)
+}
+
+// renderBody replaces p.request with a copy whose body comes from the template, if there is one.
+func (p *post) renderBody() error {
+	cfg := &p.client.config
+	if cfg.Template == nil {
+		return nil
+	}
+
+	body, err := cfg.Template.Render(p.bodyBuffer, p.request.Body, p.bodyValue)
+	if err != nil {
+		return fmt.Errorf("FORWARD_BODY: %w", err)
+	}
+	if len(body) <= maxSmallBody {
+		p.bodyBuffer = body
+	}
+
+	rendered := *p.request
+	rendered.Body = body
+	rendered.ContentEncoding = ""
+	rendered.ContentType = cfg.Template.ContentType()
+	if cfg.ContentType != "" && cfg.ContentType != AutoType {
+		rendered.ContentType = cfg.ContentType
+	}
+
+	p.request = &rendered
+	return nil
+}
+
+func (p *post) bodyValue(placeholder string) string {
+	if header, ok := strings.CutPrefix(placeholder, requestHeaderPrefix); ok {
+		return p.headers.staticValue(header)
+	}
+	if placeholder == "queue" {
+		return p.client.queue
+	}
+	return p.request.placeholderValue(placeholder)
+}
+
+// staticValue returns the value of a header without placeholders, or "".
+func (q *queueHeaders) staticValue(name string) string {
+	for _, header := range q.static {
+		if strings.EqualFold(header.name, name) {
+			return header.value
+		}
+	}
+	return ""
+}
+
+// checkTemplateHeaders refuses headers that lack one which the template reads. Every message would be dead-lettered.
+func (c *Config) checkTemplateHeaders(headers *queueHeaders) error {
+	if c.Template == nil {
+		return nil
+	}
+
+	for _, placeholder := range c.Template.Placeholders() {
+		name, readsHeader := strings.CutPrefix(placeholder, requestHeaderPrefix)
+		if readsHeader && headers.staticValue(name) == "" {
+			return fmt.Errorf("FORWARD_HEADERS lacks %s, which FORWARD_BODY reads: add that line, with a fixed value", name)
+		}
+	}
+	return nil
+}
+
+// checkTemplate refuses the features that need a handler which was written for rabbitonce.
+func (c *Config) checkTemplate() []error {
+	if c.Template != nil && (c.Batches() || c.LongWork()) {
+		return []error{errors.New("FORWARD_BODY is a template, which cannot be combined with FORWARD_BATCH or FORWARD_WORK_MAX: " +
+			"unset those, or the template")}
+	}
+	return nil
+}

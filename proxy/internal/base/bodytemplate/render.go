@@ -1,0 +1,119 @@
+package bodytemplate
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"rabbitonce/dedup/id"
+)
+
+// MaxSize limits a body, and each value as the message spells it. It is what nginx accepts by default.
+const MaxSize = 1 << 20
+
+var errTooLarge = fmt.Errorf("a body from a template, and each value in it, may have at most %d bytes", MaxSize)
+
+// Render builds the body for a message, and reuses the memory of buffer. valueOf returns the text of any placeholder
+// but {json:/POINTER}, or "" if there is none. An error quotes no value, and would recur for the same message.
+func (t *Template) Render(buffer, message []byte, valueOf func(placeholder string) string) (body []byte, err error) {
+	var document id.Document
+	if t.readsJSON {
+		document, err = id.ParseDocument(message)
+		if err != nil {
+			return nil, fmt.Errorf("the template needs a message in JSON: %w", err)
+		}
+	}
+
+	body = buffer[:0]
+	for i := range t.slots {
+		s := &t.slots[i]
+		body = append(body, s.before...)
+
+		if s.part != nil {
+			body, err = t.appendField(body, s, document)
+		} else {
+			body, err = t.appendProperty(body, s, valueOf(s.name))
+		}
+		if err != nil {
+			return nil, fmt.Errorf("{%s}: %w", s.name, err)
+		}
+	}
+
+	if len(body)+len(t.tail) > MaxSize {
+		return nil, errTooLarge
+	}
+	return append(body, t.tail...), nil
+}
+
+// appendField appends a value of the message's JSON.
+func (t *Template) appendField(body []byte, s *slot, document id.Document) ([]byte, error) {
+	value, err := document.Value(*s.part)
+	switch {
+	case err != nil:
+		return nil, err
+	case value == nil, string(value) == null:
+		return appendMissing(body, s)
+	case len(value) > MaxSize, len(body) > MaxSize:
+		return nil, errTooLarge
+	case s.whole:
+		return append(body, value...), nil
+	}
+
+	text, ok := textOf(value)
+	if !ok {
+		return nil, errors.New("the value has half of a surrogate pair, which UTF-8 cannot hold")
+	}
+	return t.appendText(body, text)
+}
+
+// appendProperty appends any other value. In JSON it is always a string.
+func (t *Template) appendProperty(body []byte, s *slot, text string) ([]byte, error) {
+	switch {
+	case text == "":
+		return appendMissing(body, s)
+	case !utf8.ValidString(text):
+		return nil, errors.New("the value is not UTF-8")
+	case !s.whole:
+		return t.appendText(body, text)
+	}
+
+	body, err := t.appendText(append(body, '"'), text)
+	if err != nil {
+		return nil, err
+	}
+	return append(body, '"'), nil
+}
+
+func (t *Template) appendText(body []byte, text string) ([]byte, error) {
+	if len(body)+len(text) > MaxSize {
+		return nil, errTooLarge
+	}
+
+	if t.format.cannotHold != nil {
+		if at := strings.IndexFunc(text, t.format.cannotHold); at >= 0 {
+			character, _ := utf8.DecodeRuneInString(text[at:])
+			return nil, fmt.Errorf("the value has the character %U, which the template's format cannot hold", character)
+		}
+	}
+
+	return t.format.escapes.appendTo(body, text), nil
+}
+
+func appendMissing(body []byte, s *slot) ([]byte, error) {
+	switch {
+	case !s.optional:
+		return nil, fmt.Errorf("the message has no such value: check the spelling, or write {?%s} if it may be missing", s.name)
+	case s.whole:
+		return append(body, null...), nil
+	}
+	return body, nil
+}
+
+// textOf returns the content of a JSON string, and any other JSON value as it is written.
+func textOf(value []byte) (text string, ok bool) {
+	if value[0] == '"' {
+		return id.Unquote(value)
+	}
+	return string(value), true
+}
