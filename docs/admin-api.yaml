@@ -409,6 +409,7 @@ components:
         advice: {$ref: '#/components/schemas/Advice', description: "only with DEDUP_MODE=observe"}
         batches: {$ref: '#/components/schemas/Batches', description: "only with FORWARD_BATCH"}
         bindings: {$ref: '#/components/schemas/Part', description: "only with RABBITMQ_BIND; down while a binding fails"}
+        search: {$ref: '#/components/schemas/Part', description: "only with FORWARD_LOOKUP_TEXT; down while the search cannot be trusted"}
         brake: {$ref: '#/components/schemas/Brake', description: "only while the brake is on, and has something to hold"}
         forwarded_without_id: {$ref: '#/components/schemas/WithoutID', description: "only once a message was forwarded without an ID"}
         shared_ids: {$ref: '#/components/schemas/SharedIDs', description: "only once different messages had the same ID"}
@@ -522,7 +523,7 @@ components:
         up: {type: boolean}
         since: {type: string, format: date-time}
         problem: {type: string, description: "only while it is not up"}
-        why: {type: string, description: "for broker problems, one of docs/5-reference/metrics.md#reasons; for the service, behind-proxy, presumed or stranger"}
+        why: {type: string, description: "for broker problems, one of docs/5-reference/metrics.md#reasons; for the service, behind-proxy, presumed, stranger or search-echoes"}
     Pause:
       description: "A reason why a queue is paused"
       type: object

@@ -133,7 +133,7 @@ paths:
       operationId: lookUp
       description: >-
         Sent after an unknown outcome. Answer within 10 seconds. rabbitonce also looks up made-up IDs, which must get
-        404. See docs/4-options/lookup.md.
+        404. With FORWARD_LOOKUP_TEXT, the body decides instead of the status. See docs/4-options/lookup.md.
       parameters:
         - name: id
           in: path

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/url"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -140,6 +141,7 @@ type Client struct {
 	protocol    protocol
 	health      *url.URL // nil without FORWARD_HEALTH_PATH
 	lookup      *target  // nil without FORWARD_LOOKUP_URL
+	lookupText  template
 	headers     atomic.Pointer[queueHeaders]
 	headersFile headersFile
 	outcomes    statusTable
@@ -199,6 +201,7 @@ func New(cfg Config, queue string) (*Client, error) {
 			return nil, err
 		}
 		c.lookup.configureDialing(&cfg)
+		c.lookupText, _ = parseTemplate(cfg.LookupText, queue, strings.Clone) // other text in braces is literal
 	}
 
 	if err := c.setHeaders(cfg.Headers); err != nil {

@@ -124,6 +124,7 @@ func (c *Config) Validate() []error {
 		c.checkCAFile(),
 		c.checkStatuses(),
 		c.checkUnknownPolicy(),
+		c.checkSearch(),
 		c.checkLongWork(),
 		c.checkBatch(),
 	)

@@ -66,6 +66,9 @@ const (
 // Lookup asks the service whether the work for an ID was done, with GET on FORWARD_LOOKUP_URL. {id} is the unquoted
 // Idempotency-Key. The error explains any finding other than FoundDone and NeverDone. Lookup is safe to repeat.
 func (c *Client) Lookup(ctx context.Context, id string) (Finding, error) {
+	if c.config.LookupText != "" {
+		return NotKnown, errIsSearch
+	}
 	return c.sendLookup(ctx, id, realID)
 }
 
@@ -154,9 +157,9 @@ func (c *Client) newLookupRequest(ctx context.Context, lookupURL *url.URL) *http
 }
 
 // ProbeLookup looks up an ID that no message has and expects 404. A service that reports such an ID as done would
-// cause lost messages.
+// cause lost messages. ProbeLookup does not test a search.
 func (c *Client) ProbeLookup(ctx context.Context, id string) error {
-	if c.lookup == nil || c.config.OnUnknown != UnknownLookup {
+	if c.lookup == nil || c.config.OnUnknown != UnknownLookup || c.config.Searches() {
 		return nil
 	}
 
@@ -191,6 +194,9 @@ func (c *Config) checkLookup() error {
 	if err != nil {
 		return err
 	}
+	if c.LookupText != "" {
+		return checkSearchPlaceholders(target.placeholders())
+	}
 	return checkLookupPlaceholders(target.placeholders())
 }
 
@@ -198,7 +204,8 @@ func (c *Config) checkLookup() error {
 func checkLookupPlaceholders(names []string) error {
 	if !slices.Contains(names, "id") {
 		return errors.New(lookupVariable +
-			" has no {id}: it must identify one message, like http://localhost:8080/payments/{id}")
+			" has no {id}: it must identify one message, like http://localhost:8080/payments/{id}; " +
+			"for a search, set FORWARD_LOOKUP_TEXT")
 	}
 
 	for _, name := range names {

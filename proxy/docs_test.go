@@ -98,8 +98,10 @@ func TestMonitoringPageListsEveryMetric(t *testing.T) {
 // documentedProxy is a Proxy that connects to nothing.
 func documentedProxy(t *testing.T) *process.Process {
 	t.Helper()
-	p := processtest.New(t, "QUEUES=orders,clicks,calls", "QUEUE_ORDERS_FORWARD_WORK_MAX=1h", "QUEUE_CLICKS_FORWARD_BATCH=100",
+	p := processtest.New(t, "QUEUES=orders,clicks,calls,posts", "QUEUE_ORDERS_FORWARD_WORK_MAX=1h", "QUEUE_CLICKS_FORWARD_BATCH=100",
 		"QUEUE_CALLS_REPLY_TO=amq.*",
+		"QUEUE_POSTS_FORWARD_ON_UNKNOWN=lookup", "QUEUE_POSTS_FORWARD_HEALTH_PATH=/me",
+		"QUEUE_POSTS_FORWARD_LOOKUP_URL=http://app/?q={id}", "QUEUE_POSTS_FORWARD_LOOKUP_TEXT=[{id}]",
 		"FORWARD_ON_UNKNOWN=table", "FORWARD_TABLE_URL=postgres://rabbitonce@db/orders", "QUEUE_ORDERS_RABBITMQ_BIND=shop/#",
 		"PUBLISH_TO=shop/#", "PUBLISH_TABLE_URL=postgres://rabbitonce@db/orders", "RABBITMQ_MANAGEMENT_URL=http://localhost:15672")
 	sidecar.NewPublishing(p.Cfg.Publish, p.Outbound, p.Registry, p.Log)
@@ -162,13 +164,19 @@ func TestPagesSetWhatThereIs(t *testing.T) {
 				continue // of the tests; left to the reader
 			}
 			shown++
-			value = strings.Trim(value, `"'`)
+			if strings.HasPrefix(value, "'") {
+				value = strings.Trim(value, "'")
+			} else {
+				value = strings.Trim(value, `"'`)
+			}
 			more := neededFor[name+"="+value]
 			switch {
 			case strings.HasSuffix(name, "_FILE") && !strings.Contains(name, "_TLS_"):
 				continue // the file is the reader's; TestPagesNameVariablesThatExist knows the name
 			case name == "REDIS_URL" && strings.Contains(value, ","):
 				more = []string{"REDIS_CLUSTER=true"}
+			case name == "FORWARD_LOOKUP_TEXT", name == "FORWARD_LOOKUP_URL" && strings.Contains(value, "{mark}"):
+				more = neededForSearch
 			}
 			environ := slices.DeleteFunc(slices.Clone(least), func(given string) bool { return strings.HasPrefix(given, name+"=") })
 			cfg, err := config.Load(append(environ, append(more, name+"="+value)...), "test")
@@ -227,4 +235,10 @@ var neededFor = map[string][]string{
 	"FORWARD_ON_UNKNOWN=lookup":   {"FORWARD_LOOKUP_URL=http://localhost/{id}"},
 	"DEDUP_STORE=sql":             {"DEDUP_URL=postgres://rabbitonce@db/orders"},
 	"FORWARD_ON_UNKNOWN=table":    {"FORWARD_TABLE_URL=postgres://rabbitonce@db/orders"},
+}
+
+// neededForSearch are the settings of a search. The one that a page shows comes later, and takes precedence.
+var neededForSearch = []string{
+	"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=http://localhost/?q={mark}", "FORWARD_LOOKUP_TEXT={mark}",
+	"FORWARD_BODY=form:ref={mark}", "FORWARD_HEALTH_PATH=/me",
 }

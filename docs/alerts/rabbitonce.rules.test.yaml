@@ -795,6 +795,28 @@ tests:
       - eval_time: 25m
         alertname: RabbitonceLeaseLost
         exp_alerts: []
+  - name: 'RabbitonceSearchUntrusted'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_search_up{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '1x5 0x20'
+      - series: 'rabbitonce_queue_paused{job="rabbitonce", instance="a:8085", queue="orders", why="admin"}'
+        values: '0x15 1x10'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: RabbitonceSearchUntrusted
+        exp_alerts: []
+      - eval_time: 13m
+        alertname: RabbitonceSearchUntrusted
+        exp_alerts:
+          - exp_labels: {job: 'rabbitonce', instance: 'a:8085', queue: 'orders', severity: 'critical'}
+            exp_annotations:
+              summary: 'The search of queue orders cannot be trusted'
+              description: 'On a:8085, messages with an unknown outcome wait. The status page names the fault.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceSearchUntrusted.md'
+      - eval_time: 20m
+        alertname: RabbitonceSearchUntrusted
+        exp_alerts: []
   - name: 'RabbitonceTableUnreadable'
     interval: 1m
     input_series:

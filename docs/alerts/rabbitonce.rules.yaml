@@ -143,6 +143,16 @@ groups:
           description: 'On {{ $labels.instance }}, messages with an unknown outcome wait for the database. After a start, all messages wait.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceTableUnreadable.md
 
+      # The search is not tested while the queue is paused.
+      - alert: RabbitonceSearchUntrusted
+        expr: rabbitonce_search_up == 0 unless ignoring (why) rabbitonce_queue_paused{why=~"admin|drain"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The search of queue {{ $labels.queue }} cannot be trusted
+          description: 'On {{ $labels.instance }}, messages with an unknown outcome wait. The status page names the fault.'
+          runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceSearchUntrusted.md
+
       # The replicas take turns with a failing row, so the alert is about the job.
       # Rows are counted up to 1000. That many unrouted ones can hide a row that fails for another reason.
       - alert: RabbitonceOutboxStuck

@@ -65,6 +65,7 @@ func decodeQueue(env *environment, name string) Queue {
 	env.report(q.Dedup.Validate()...)
 	env.report(validateForward(q.Forward, name)...)
 	env.report(q.validate()...)
+	env.report(q.validateSearch()...)
 
 	q.Table.URLFile, _ = env.lookupFile("FORWARD_TABLE_URL")
 	if q.Forward.OnUnknown == forward.UnknownTable {

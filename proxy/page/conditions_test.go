@@ -95,6 +95,9 @@ func TestConditions(t *testing.T) {
 		"table unreadable": {func(s snapshot) { s.Table = &unreadable }, "table-unreadable", consumed, []string{"table", "7 done and 3 not done", "2 for the database"}},
 		"long transaction": {func(s snapshot) { s.Table = &blocked }, "table-transaction", consumed, []string{"transaction", "pid 4711"}},
 
+		"blind search": {func(s snapshot) { s.Search = new(refused) }, "search", consumed, []string{"search cannot be trusted", "refused"}},
+		"echo":         {func(s snapshot) { s.Service = downWith("", status.WhySearchEchoes) }, "service", stopped, []string{"echoes"}},
+
 		"service down":          {func(s snapshot) { s.Service = refused }, "service", stopped, []string{"cannot be reached", "FORWARD_URL", "dial tcp: refused"}},
 		"service down for long": {func(s snapshot) { s.Service, s.Consumer = refused, givenUp }, "service", stopped, []string{"cannot be reached"}},
 		"service never there":   {func(s snapshot) { s.Service, s.Consumer = refused, notYet }, "service", stopped, []string{"cannot be reached"}},

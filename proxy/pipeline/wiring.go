@@ -16,6 +16,7 @@ import (
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/internal/request/refusal"
+	"rabbitonce/proxy/internal/request/search"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/pipeline/internal/batching"
 	"rabbitonce/proxy/pipeline/internal/consumer"
@@ -100,6 +101,7 @@ type wiring struct {
 
 	client    *forward.Client
 	table     *resolve.Table
+	search    *search.Resolver
 	guard     *policy.Guard
 	publisher Publisher
 	memory    *broker.Memory
@@ -153,6 +155,7 @@ func (w *wiring) build() (err error) {
 	// When work may start.
 	w.pause = flow.NewPause()
 	w.outages = w.newOutageWatch()
+	w.search = w.newSearch()
 	w.waits = w.newWaits()
 	w.limiter = w.newLimiter()
 	w.refusals = refusal.NewBudget(w.log)

@@ -22,6 +22,7 @@ import (
 	"rabbitonce/proxy/pipeline/internal/outage"
 	"rabbitonce/proxy/pipeline/internal/oversized"
 	"rabbitonce/proxy/pipeline/internal/rescue"
+	"rabbitonce/proxy/pipeline/internal/resolve"
 	"rabbitonce/proxy/pipeline/internal/retry"
 	"rabbitonce/proxy/pipeline/internal/service"
 	"rabbitonce/proxy/pipeline/internal/slowstore"
@@ -69,10 +70,21 @@ func (w *wiring) newOutageWatch() *outage.Watch {
 		State:        flow.NewDependency("service", w.log.With("url", w.client.Target()), up),
 		Log:          w.log,
 		Warnings:     w.warnings,
-		CheckAddress: func(ctx context.Context) error { return service.Probe(ctx, w.client) },
+		CheckAddress: w.probeService,
 		Tests:        w.shared.probeTests,
 		Unlisted:     unlisted,
 	})
+}
+
+// probeService checks that the queue may send to its service.
+func (w *wiring) probeService(ctx context.Context) error {
+	if err := service.Probe(ctx, w.client); err != nil {
+		return err
+	}
+	if w.search != nil {
+		return w.search.Admit(ctx)
+	}
+	return nil
 }
 
 // isStoreOptional reports whether the queue continues while the store is down.
@@ -119,6 +131,9 @@ func (w *wiring) newService() *service.Service {
 	transport := w.gatedClient()
 	if w.batchTransport != nil {
 		transport = w.batchTransport
+	}
+	if w.search != nil {
+		transport = resolve.Witnessing{Transport: transport, Resolver: w.search}
 	}
 
 	return service.New(service.Options{

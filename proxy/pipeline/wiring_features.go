@@ -7,6 +7,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/request/search"
 	"rabbitonce/proxy/pipeline/internal/batching"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/delivery"
@@ -28,6 +29,9 @@ func (w *wiring) features() []feature {
 	if w.table != nil {
 		features = append(features, w.table)
 	}
+	if w.search != nil {
+		features = append(features, w.search)
+	}
 	return features
 }
 
@@ -43,13 +47,34 @@ func (w *wiring) handler() delivery.Handler {
 	}
 }
 
-// resolver chooses what is asked after an unknown outcome: the service's table or its lookup. Under a
-// FORWARD_ON_UNKNOWN that asks neither, the lookup is never used.
+// resolver chooses what is asked after an unknown outcome: the service's table, search or lookup. Under a
+// FORWARD_ON_UNKNOWN that asks none, the lookup is never used.
 func (w *wiring) resolver() delivery.Resolver {
 	if w.table != nil {
 		return w.table
 	}
+	if w.search != nil {
+		return resolve.Search{Service: w.service, Resolver: w.search}
+	}
 	return resolve.Lookup{Service: w.service}
+}
+
+// newSearch returns the part that finds work with the service's own search (FORWARD_LOOKUP_TEXT).
+func (w *wiring) newSearch() *search.Resolver {
+	if !w.cfg.Forward.Searches() {
+		return nil
+	}
+
+	up := w.gauge("search_up", "0 while the service's search cannot be trusted.")
+	return search.NewResolver(search.Options{
+		Cfg:      w.cfg,
+		Client:   w.client,
+		Memos:    w.memos(),
+		State:    flow.NewQuietDependency("search", w.log, up),
+		Log:      w.log,
+		Warnings: w.warnings,
+		Idle:     func() bool { return w.pause.IsPaused() || !w.outages.Gate().IsOpen() },
+	})
 }
 
 func (w *wiring) newTable() (*resolve.Table, error) {

@@ -119,6 +119,10 @@ func reportDependencies(s *status.Status, queue *status.Queue) {
 		reportIfDown(s, "table of queue "+queue.Name, queue.Table.Database)
 	}
 
+	if queue.Search != nil && queue.Service.Up {
+		reportIfDown(s, "search of queue "+queue.Name, *queue.Search)
+	}
+
 	if queue.Bindings != nil {
 		reportIfDown(s, "bindings of queue "+queue.Name, *queue.Bindings)
 	}

@@ -12,7 +12,7 @@ import "rabbitonce/proxy/internal/request/proxyprobe"
 //     ("dead-letter-publishing", "wait-queue-publishing").
 //   - Unanswered requests take all worker slots ("hanging").
 //   - All messages wait for a retry ("waiting"), their key ("unclaimable") or the service's table ("table-unreadable",
-//     "table-transaction"). Under ORDERING, a message that waits holds those behind it.
+//     "table-transaction") or search ("search"). Under ORDERING, a message that waits holds those behind it.
 //   - Deferred messages wait for the budget for refusals, which lets one pass each second ("waiting", or "hint" if
 //     others succeed).
 //
@@ -115,6 +115,8 @@ func serviceDown(s Snapshot) *Notice {
 	switch s.Service.Why {
 	case WhyStranger: // the health path got an unexpected 2xx
 		return otherServerAnswers(s)
+	case WhySearchEchoes:
+		return searchEchoes(s)
 	case WhyPresumed:
 		return s.Service.ifDown(Notice{
 			What:      "the service may be down behind its proxy",

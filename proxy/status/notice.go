@@ -83,6 +83,7 @@ func Conditions() []Condition {
 		{"work-queue", SeverityWarning, workQueueDown},
 		{"table-unreadable", SeverityWarning, tableDown},
 		{"table-transaction", SeverityWarning, longTransaction},
+		{"search", SeverityWarning, searchUntrusted},
 		{"without-store", SeverityWarning, forwardingWithoutStore},
 		{"store-loss", SeverityWarning, storeLostRecords},
 		{"suspicious-answers", SeverityWarning, suspiciousAnswers},

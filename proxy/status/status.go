@@ -61,6 +61,7 @@ type Queue struct {
 	Table    *Table     `json:"table,omitempty"`   // nil unless FORWARD_ON_UNKNOWN is table
 
 	Bindings *Dependency `json:"bindings,omitempty"` // nil without RABBITMQ_BIND
+	Search   *Dependency `json:"search,omitempty"`   // nil without FORWARD_LOOKUP_TEXT
 
 	SlowStore *SlowStore `json:"slow_store,omitempty"` // nil unless the store limits the queue's speed
 

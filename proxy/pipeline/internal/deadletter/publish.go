@@ -148,7 +148,8 @@ func (p *Publisher) publishOnce(drainCtx context.Context, m *message.Message, de
 		return err
 	}
 
-	dead.OutcomesKnown = p.Cfg.Forward.OnUnknown == forward.UnknownTable && !mayHaveUnknownOutcome(m, dead)
+	checksRedrives := p.Cfg.Forward.OnUnknown == forward.UnknownTable || p.Cfg.Forward.Searches()
+	dead.OutcomesKnown = checksRedrives && !mayHaveUnknownOutcome(m, dead)
 	msg, leftOut := Compose(p.Cfg.Name, m.Delivery, dead, frameSize)
 	if err := p.Broker.Publish(ctx, broker.DeadLetterQueue(p.Cfg.DeadLetterQueue), msg); err != nil {
 		return err

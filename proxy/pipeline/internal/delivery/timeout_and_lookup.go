@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"rabbitonce/dedup"
@@ -64,6 +65,10 @@ type Resolver interface {
 	Provisional() bool
 }
 
+// ErrUnresolvable is wrapped by the error of a Resolver that will never be able to answer the question. The message is
+// dead-lettered without a wait.
+var ErrUnresolvable = errors.New("the outcome stays unknown")
+
 // Question asks a Resolver whether any earlier request for a message has done the work.
 type Question struct {
 	Message     *message.Message
@@ -96,6 +101,11 @@ func (l *lookup) run() message.Next {
 	a.slot.StartRequest() // the lookup and its POST count as one request
 	finding, err := l.ask()
 	a.deliverer.Log.Debug("looked up", "id", a.Message.LogID(), "finding", finding.String(), "error", answer.ErrText(err))
+
+	if errors.Is(err, ErrUnresolvable) {
+		unsent := forward.Result{Outcome: forward.Reject, Err: err}
+		return a.Recorder.deadLetter(dedup.ReasonUnknownOutcome, &unsent)
+	}
 
 	switch finding {
 	case forward.NeverDone:
@@ -215,8 +225,11 @@ func (l *lookup) askBeforeDeadLetter(record dedup.Record) forward.Finding {
 	}
 
 	question := Question{Message: a.Message, Record: record, Requests: record.Attempts}
-	finding, _ := a.deliverer.Resolver.Resolve(a.DrainCtx, a.DrainCtx, question) // an error is an inconclusive finding
-	return finding
+	finding, err := a.deliverer.Resolver.Resolve(a.DrainCtx, a.DrainCtx, question)
+	if errors.Is(err, ErrUnresolvable) {
+		return forward.NeverDone // the dead letter's record keeps the doubt
+	}
+	return finding // any other error is an inconclusive finding
 }
 
 // lookupAge returns the age of a message, which ends inconclusive lookups at RETRY_MAX_AGE. The record does not show

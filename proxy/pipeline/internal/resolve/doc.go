@@ -1,2 +1,2 @@
-// Package resolve finds out what became of a request with an unknown outcome: by a lookup, or from the service's table.
+// Package resolve finds out what became of a request with an unknown outcome: by a lookup or a search, or from the service's table.
 package resolve

@@ -1,0 +1,26 @@
+package config
+
+import (
+	"errors"
+	"strings"
+)
+
+// validateSearch requires FORWARD_LOOKUP_TEXT to identify one message. Two messages can share any other value.
+func (q *Queue) validateSearch() []error {
+	if !q.Forward.Searches() {
+		return nil
+	}
+
+	identifying := []string{"mark", "id"}
+	if sources := q.Dedup.IDFrom.String(); !strings.ContainsAny(sources, ",+") { // the ID has one place
+		identifying = append(identifying, sources)
+	}
+
+	for _, name := range identifying {
+		if strings.Contains(q.Forward.LookupText, "{"+name+"}") {
+			return nil
+		}
+	}
+	return []error{errors.New("FORWARD_LOOKUP_TEXT must contain {mark}, {id}, or the only place in DEDUP_ID_FROM: " +
+		"otherwise another message's work could count as done")}
+}

@@ -1,0 +1,11 @@
+// Package search finds a message's work with the service's own search (FORWARD_LOOKUP_TEXT).
+//
+// Such a search promises nothing, so each answer stands between two controls:
+//
+//   - "Found" counts if a made-up message is not found, before and after. Otherwise an echo of the query would lose work.
+//   - "Not found" counts if a witness, a recent success, is found before and after, and the search for a made-up message
+//     does not list it. Otherwise an expired login, a wrong filter or a lagging index would repeat work.
+//
+// [Search] makes single requests, and has no state. [Resolver] applies the rules, and shares its witnesses with the other
+// replicas. Its Run method owns the goroutines, which save the witnesses and test the search while no message is in doubt.
+package search

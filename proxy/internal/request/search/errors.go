@@ -1,0 +1,46 @@
+package search
+
+import (
+	"cmp"
+	"errors"
+
+	"rabbitonce/forward"
+)
+
+// The faults of a search, apart from a *forward.SearchError.
+var (
+	ErrEchoes        = errors.New("the search echoes the query, so it finds a made-up message")
+	ErrIgnoresFilter = errors.New("the search ignores its filter: it lists a real message for a made-up one")
+	ErrBlind         = errors.New("the search does not find a message that has succeeded")
+	ErrNoWitness     = errors.New("the search finds nothing after a resend, and no success is known to test it with")
+)
+
+// ErrUnsearchable is wrapped by the error for a message about which no answer could say anything.
+var ErrUnsearchable = errors.New("the message cannot be searched for")
+
+// Remedy says what to do about an error of this package.
+func Remedy(err error) string {
+	switch {
+	case errors.Is(err, ErrEchoes):
+		return "add text to FORWARD_LOOKUP_TEXT that only a result has, or set FORWARD_LOOKUP_URL to an API or export"
+	case errors.Is(err, ErrIgnoresFilter):
+		return "correct the name of the search parameter in FORWARD_LOOKUP_URL"
+	case errors.Is(err, ErrBlind):
+		return "check the login, and that FORWARD_LOOKUP_URL reads the database, lists items in every state " +
+			"and shows FORWARD_LOOKUP_TEXT"
+	case errors.Is(err, ErrNoWitness):
+		return "look in the service for the work: if it is there, correct FORWARD_LOOKUP_URL or FORWARD_LOOKUP_TEXT"
+	case errors.Is(err, ErrUnsearchable):
+		return "use only {mark} in FORWARD_LOOKUP_URL and FORWARD_LOOKUP_TEXT"
+	default:
+		return cmp.Or(forward.FastCGIHint(err), "check the service, the login and FORWARD_LOOKUP_URL, which must bypass any cache")
+	}
+}
+
+// findingOf returns the inconclusive finding that goes with an error.
+func findingOf(err error) forward.Finding {
+	if failed, ok := errors.AsType[*forward.SearchError](err); ok {
+		return failed.Finding
+	}
+	return forward.NotKnown
+}

@@ -1,0 +1,195 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/forward"
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/base/warning"
+)
+
+// maxLag limits how long a success may be missing from the search without a notice. A shorter FORWARD_TIMEOUT replaces it.
+const maxLag = time.Minute
+
+// errLags makes a message wait, but is no fault of the search yet.
+var errLags = errors.New("the search does not show the latest success yet")
+
+// Options connect a Resolver to its queue.
+type Options struct {
+	Cfg      *config.Queue
+	Client   *forward.Client
+	Memos    dedup.Memos
+	State    *flow.Dependency // down while the search cannot be trusted
+	Log      *slog.Logger
+	Warnings *warning.Board
+	Idle     func() bool // reports that the service must be left alone, because it is down or the queue is paused
+}
+
+// Resolver finds out whether the work of a message in doubt is done. It is safe for concurrent use.
+type Resolver struct {
+	opts      Options
+	search    *Search
+	witnesses *witnesses
+	pins      pins
+
+	admitted    atomic.Bool // Admit has let the queue start
+	lastFailure atomic.Pointer[failure]
+}
+
+// Outcome identifies an unknown outcome.
+type Outcome struct {
+	Key      string // of the message's record
+	DeadID   string // of the dead letter that the message was redriven from, or ""
+	Requests int    // how many may have been sent since then
+}
+
+// NewResolver returns the resolver of a queue that has FORWARD_LOOKUP_TEXT. The caller must call Run.
+func NewResolver(opts Options) *Resolver {
+	search := New(opts.Client, opts.Cfg)
+
+	return &Resolver{
+		opts:      opts,
+		search:    search,
+		witnesses: &witnesses{search: search, memos: opts.Memos, names: search.memoNames(&opts.Cfg.Forward)},
+	}
+}
+
+// NoteResult makes a request a witness if it has succeeded. It does not block.
+func (r *Resolver) NoteResult(request *forward.Request, result forward.Result) {
+	didWork := result.Outcome == forward.Done && result.Status < http.StatusBadRequest // a 409 stores nothing
+	if !didWork || request.IdempotencyKey == "" {
+		return
+	}
+
+	terms, err := r.search.TermsOf(request)
+	if err != nil {
+		r.opts.Warnings.Warn("some messages would be dead-lettered after an unknown outcome",
+			"error", err.Error(), "hint", Remedy(err))
+		return
+	}
+	r.witnesses.add(terms)
+}
+
+// Resolve searches for a request's work. The error explains any finding other than FoundDone and NeverDone.
+// If it wraps ErrUnsearchable, asking again does not help.
+func (r *Resolver) Resolve(ctx context.Context, request *forward.Request, outcome Outcome) (forward.Finding, error) {
+	terms, err := r.search.TermsOf(request)
+	if err != nil {
+		return forward.NotKnown, err
+	}
+	if _, err := r.witnesses.load(ctx); err != nil {
+		return forward.NoAnswer, err
+	}
+
+	found, err := r.searchWithControls(ctx, terms, outcome)
+	if err != nil {
+		r.noteFailure(ctx, terms, err)
+		return findingOf(err), err
+	}
+
+	r.pins.remove(outcome)
+	if !found {
+		return forward.NeverDone, nil
+	}
+
+	r.witnesses.markSeen(witness{terms: terms})
+	return forward.FoundDone, nil
+}
+
+// searchWithControls searches for a message between two controls. One is not enough: a fault may begin or end between
+// two requests.
+func (r *Resolver) searchWithControls(ctx context.Context, terms Terms, outcome Outcome) (found bool, err error) {
+	confirmSight, sightErr := r.proveSight(ctx, outcome) // matters only if the message is not found
+	if findingOf(sightErr) != forward.NotKnown {
+		return false, sightErr // the search does not answer
+	}
+	if _, err := r.search.searchMadeUp(ctx, terms); err != nil {
+		return false, err
+	}
+
+	found, err = r.search.Finds(ctx, terms)
+
+	switch {
+	case err != nil:
+		return false, err
+	case found:
+		_, err := r.search.searchMadeUp(ctx, terms)
+		return err == nil, err
+	case sightErr != nil:
+		return false, sightErr
+	default:
+		return false, confirmSight(ctx)
+	}
+}
+
+// proveSight checks that the search would show the work in doubt. It returns a function that repeats the check.
+func (r *Resolver) proveSight(ctx context.Context, outcome Outcome) (again func(context.Context) error, err error) {
+	latest := r.witnesses.newest()
+	if latest == nil && outcome.Requests > 1 {
+		return nil, ErrNoWitness
+	}
+	if latest == nil { // allow one resend, or an ordered queue could stop at its first message
+		return r.checkHealth, r.checkHealth(ctx)
+	}
+
+	shown, err := r.findWitness(ctx, r.pins.pin(outcome, *latest))
+	if err != nil {
+		return nil, err
+	}
+
+	return func(ctx context.Context) error {
+		found, err := r.search.Finds(ctx, shown.terms)
+		if err == nil && !found {
+			return ErrBlind
+		}
+		return err
+	}, nil
+}
+
+func (r *Resolver) checkHealth(ctx context.Context) error {
+	if err := r.opts.Client.Probe(ctx); err != nil {
+		return fmt.Errorf("the search finds nothing, and the health path fails: %w", err)
+	}
+	return nil
+}
+
+// findWitness returns wanted, or a witness that may stand in for it, if the search shows it only when asked for it.
+func (r *Resolver) findWitness(ctx context.Context, wanted witness) (witness, error) {
+	var unusable error // an answer for one witness, such as 410 after its deletion, says nothing about the others
+
+	for _, candidate := range r.witnesses.candidates(wanted) {
+		found, err := r.search.Finds(ctx, candidate.terms)
+		if findingOf(err) != forward.NotKnown {
+			return witness{}, err
+		}
+		if err != nil {
+			unusable = err
+		}
+		if !found {
+			continue
+		}
+
+		if err := r.search.CheckFilter(ctx, candidate.terms); err != nil {
+			return witness{}, err
+		}
+		r.witnesses.markSeen(candidate)
+		return candidate, nil
+	}
+
+	switch {
+	case unusable != nil:
+		return witness{}, unusable
+	case r.witnesses.age(wanted) < min(r.opts.Cfg.Forward.Timeout, maxLag):
+		return witness{}, errLags
+	default:
+		return witness{}, ErrBlind
+	}
+}

@@ -1,0 +1,174 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"rabbitonce/forward"
+	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/status"
+)
+
+const (
+	// tick is how often new witnesses are saved.
+	tick = time.Second
+	// The search is tested after busyInterval if there is a new success or a fault, and otherwise after quietInterval.
+	busyInterval  = 10 * time.Second
+	quietInterval = time.Minute
+	// failureKept is how long the tests include a message whose own search has failed.
+	failureKept = time.Hour
+)
+
+// failure is a search for a message in doubt that was inconclusive.
+type failure struct {
+	terms Terms
+	err   error
+	at    time.Time
+}
+
+// echoError keeps a queue from starting, and has its own notice.
+type echoError struct{ error }
+
+func (echoError) Why() string { return status.WhySearchEchoes }
+
+// Admit returns an error if the queue must not start, because its search echoes the query. No other fault holds the
+// queue, and none does later: only the messages in doubt need the search.
+func (r *Resolver) Admit(ctx context.Context) error {
+	if r.admitted.Load() {
+		return nil
+	}
+
+	err := r.search.Probe(ctx)
+	r.report(ctx, err)
+	if errors.Is(err, ErrEchoes) {
+		return echoError{withRemedy(err)}
+	}
+
+	r.admitted.Store(true)
+	return nil
+}
+
+// Run saves the witnesses and tests the search, until drainCtx ends. The end of abortCtx cuts off the last save.
+func (r *Resolver) Run(abortCtx, drainCtx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+
+	running.Go(func() { r.watch(drainCtx) })
+
+	for backoff.Sleep(drainCtx, tick) == nil {
+		if r.witnesses.isUnsaved() {
+			r.save(drainCtx)
+		}
+	}
+
+	if r.witnesses.isUnsaved() {
+		ctx, cancel := context.WithTimeout(abortCtx, tick)
+		defer cancel()
+		r.save(ctx)
+	}
+}
+
+// save exchanges witnesses with the store. A store that fails has its own notice.
+func (r *Resolver) save(ctx context.Context) {
+	if err := r.witnesses.save(ctx); err != nil {
+		r.opts.Log.Debug("the search's witnesses were not saved", "error", err.Error())
+	}
+}
+
+// watch tests the search, so that a fault shows before a message depends on it.
+func (r *Resolver) watch(ctx context.Context) {
+	var testedAt time.Time
+	var wanted *witness // stays the same while the search lags
+
+	for backoff.Sleep(ctx, tick) == nil {
+		if r.opts.Idle() || time.Since(testedAt) < r.testInterval() {
+			continue
+		}
+
+		r.save(ctx)
+		if wanted == nil {
+			wanted = r.witnesses.newest()
+		}
+
+		err := r.test(ctx, wanted)
+		r.report(ctx, err)
+
+		testedAt = time.Now()
+		if !errors.Is(err, errLags) {
+			wanted = nil
+		}
+	}
+}
+
+func (r *Resolver) testInterval() time.Duration {
+	latest := r.witnesses.newest()
+	hasNews := latest != nil && !latest.seen
+
+	if hasNews || !r.opts.State.Status().Up {
+		return busyInterval
+	}
+	return quietInterval
+}
+
+// test returns the fault of the search, if it has one. wanted is nil if no success is known.
+func (r *Resolver) test(ctx context.Context, wanted *witness) error {
+	if err := r.retestLastFailure(ctx); err != nil {
+		return err
+	}
+	if wanted == nil {
+		return r.search.Probe(ctx)
+	}
+
+	_, err := r.findWitness(ctx, *wanted)
+	return err
+}
+
+// retestLastFailure repeats the latest inconclusive search, because a fault may concern only some messages.
+func (r *Resolver) retestLastFailure(ctx context.Context) error {
+	last := r.lastFailure.Load()
+	if last == nil || time.Since(last.at) > failureKept {
+		return nil
+	}
+
+	if errors.Is(last.err, ErrNoWitness) && r.witnesses.newest() == nil {
+		return ErrNoWitness
+	}
+	if _, err := r.search.searchMadeUp(ctx, last.terms); err != nil {
+		return err
+	}
+	if _, err := r.search.Finds(ctx, last.terms); err != nil {
+		return err
+	}
+
+	r.lastFailure.CompareAndSwap(last, nil)
+	return nil
+}
+
+// noteFailure reports why the search for a message in doubt was inconclusive.
+func (r *Resolver) noteFailure(ctx context.Context, terms Terms, err error) {
+	if findingOf(err) == forward.NoService { // the queue now waits for the service, and says so
+		return
+	}
+
+	r.lastFailure.Store(&failure{terms: terms, err: err, at: time.Now()})
+	r.report(ctx, err)
+}
+
+// report passes the result of a search on to the log, the page and the metric.
+func (r *Resolver) report(ctx context.Context, err error) {
+	switch {
+	case ctx.Err() != nil, errors.Is(err, errLags): // says nothing yet
+	case err != nil:
+		r.opts.State.Down(withRemedy(err))
+	default:
+		r.opts.State.Up()
+	}
+}
+
+// AddStatus adds the search's part of /status.
+func (r *Resolver) AddStatus(s *status.Queue) { s.Search = new(r.opts.State.Status()) }
+
+func withRemedy(err error) error { return fmt.Errorf("%w; %s", err, Remedy(err)) }

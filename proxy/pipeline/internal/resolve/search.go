@@ -1,0 +1,65 @@
+package resolve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/request/search"
+	"rabbitonce/proxy/pipeline/internal/delivery"
+	"rabbitonce/proxy/pipeline/internal/service"
+)
+
+// Search is the delivery.Resolver that uses the service's own search.
+type Search struct {
+	Service  *service.Service
+	Resolver *search.Resolver
+}
+
+// Resolve searches for the message's work. That takes several requests, so it also gives up when drainCtx ends.
+func (s Search) Resolve(ctx, drainCtx context.Context, question delivery.Question) (forward.Finding, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+
+	stopWatchingDrain := context.AfterFunc(drainCtx, func() { cancel(context.Cause(drainCtx)) })
+	defer stopWatchingDrain()
+
+	m := question.Message
+	request, err := s.Service.NewRequest(m, question.Requests, m.InDoubt)
+	if err != nil {
+		return withoutSearch(question, err)
+	}
+
+	outcome := search.Outcome{Key: m.Key, DeadID: m.DeadID(), Requests: question.Requests}
+	finding, err := s.Resolver.Resolve(ctx, request, outcome)
+	if errors.Is(err, search.ErrUnsearchable) {
+		return withoutSearch(question, err)
+	}
+	return finding, err
+}
+
+// withoutSearch leaves a message that cannot be searched for to an operator, who decides by redriving it.
+func withoutSearch(question delivery.Question, cause error) (forward.Finding, error) {
+	isRedriven := question.Message.DeadID() != ""
+	if isRedriven && question.Record.Unknown == 0 { // a redrive resets that count
+		return forward.NeverDone, nil
+	}
+	return forward.NotKnown, fmt.Errorf("%w: %w", delivery.ErrUnresolvable, cause)
+}
+
+// Provisional is true: a search cannot see a request that is still running.
+func (Search) Provisional() bool { return true }
+
+// Witnessing is a transport that tells a search of each success.
+type Witnessing struct {
+	service.Transport
+	Resolver *search.Resolver
+}
+
+// Post sends a request, and notes its result.
+func (w Witnessing) Post(ctx context.Context, request *forward.Request) forward.Result {
+	result := w.Transport.Post(ctx, request)
+	w.Resolver.NoteResult(request, result)
+	return result
+}
