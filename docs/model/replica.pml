@@ -25,6 +25,9 @@ inline new_dead_id(where) {
 inline forget_all() {
   my.pc = idle; my.mine = 0; my.session = 0; my.token = 0; my.fresh = 0; my.flag = 0; my.attempts = 0; my.unknowns = 0;
   my.class = nothing; my.uncertain = 0; my.known = 0; my.dead_id = 0; my.keep = 0; my.paid = 0; my.early = 0;
+#ifdef PROVISIONAL
+  my.not_done = 0;
+#endif
 #ifdef PAGES
   my.paged = 0;
 #endif
@@ -67,11 +70,19 @@ inline must_die(unsure, is_known) { /* bury, as far as it decides */
 #define TOO_OLD aged
 #endif
 
+#if defined(KEEPS_ANSWER)
+#define MUST_ASK (my.flag && my.not_done == 0)
+#elif defined(PROVISIONAL)
+#define MUST_ASK (my.flag && my.not_done != my.attempts)
+#else
+#define MUST_ASK my.flag
+#endif
+
 inline decide_granted() {
 #ifdef LOOKUP
   if
-  :: my.flag -> my.pc = looking
-  :: !my.flag && my.attempts > MAX_ATTEMPTS -> must_die(0, 0)
+  :: MUST_ASK -> my.pc = looking
+  :: !MUST_ASK && my.attempts > MAX_ATTEMPTS -> must_die(0, 0)
   :: else -> my.pc = about_to_post
   fi
 #else
@@ -307,7 +318,11 @@ end:
   :: atomic { my.pc == looking && (!HUNG || TOO_OLD) -> /* polling a hung job is modelled as waiting */
        if
        :: worked -> printf("%d: looks up: done\n", me); answered_done = 1; my.pc = succeeding
+#ifdef PROVISIONAL
+       :: SAYS_NOT_DONE -> printf("%d: looks up: not done\n", me); my.not_done = my.attempts; my.pc = claiming
+#else
        :: SAYS_NOT_DONE -> printf("%d: looks up: not done\n", me); my.pc = clearing_flag
+#endif
 #ifdef LOOKUP_202
        :: work != 0 && OLD -> printf("%d: looks up: in progress, and reads it as done\n", me); my.pc = succeeding
 #endif

@@ -22,6 +22,7 @@
 #endif
 
 /* LOOKUP: FORWARD_ON_UNKNOWN=lookup. UNREACHABLE is then also a lookup without an answer. */
+/* PROVISIONAL, with LOOKUP: a search or a table. "Not done" is not written, and holds for one attempt. */
 
 #ifndef CRASHES
 #define CRASHES 0 /* kill -9, at any step */
@@ -107,6 +108,8 @@
  *   A service that only knows finished work answers "not done" while it works. LOOKUP_BLIND alone is harmless.
  * CLEAR_ANYWAY (once_only): "not done" is written without checking the token.
  *   A stopped replica writes its old "not done" over a newer unknown outcome. The next claim POSTs without a lookup.
+ * KEEPS_ANSWER (once_only): a provisional "not done" also holds for a later attempt.
+ *   The replica is stopped after its search. Another one does the work, and hears no answer.
  *
  * Variants of PAGES:
  *

@@ -64,6 +64,9 @@ typedef Replica {
 #ifdef PAGES
   bit paged;     /* ghost: the claim follows a stranger's page */
 #endif
+#ifdef PROVISIONAL
+  byte not_done; /* the attempt under which the answer was "not done", or 0 */
+#endif
   bit early      /* ghost: no success was recorded when the claim was granted */
 }
 Replica r[REPLICAS];
