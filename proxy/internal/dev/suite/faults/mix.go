@@ -20,6 +20,7 @@ type mix struct {
 	jobs       bool // three more queues, with long work
 	listings   bool // of dead letters
 	pauses     bool // of all replicas
+	search     bool // in place of the lookup, except for long work
 
 	batch         int // FORWARD_BATCH of the queues that allow it
 	deliveryLimit int // of a policy on all queues; 0: no policy
@@ -36,6 +37,8 @@ func (m mix) isOrdered(queue string) bool {
 	return m.ordering && (queue == deadQueue || queue == lookupQueue)
 }
 
+func (m mix) searches(queue string) bool { return m.search && queue == lookupQueue }
+
 func (m mix) isAutoDelete(queue string) bool {
 	return m.autoDelete && (queue == deadQueue || queue == retryQueue)
 }
@@ -44,7 +47,7 @@ func (m mix) settings() map[string]string {
 	env := map[string]string{}
 	for _, queue := range queueNames {
 		prefix := "QUEUE_" + strings.ToUpper(queue) + "_"
-		if m.batch > 0 && queue != deadQueue {
+		if m.batch > 0 && queue != deadQueue && !m.searches(queue) {
 			env[prefix+"FORWARD_BATCH"], env[prefix+"PREFETCH"] = fmt.Sprint(m.batch), fmt.Sprint(max(2*m.batch, 40))
 		}
 		if m.isOrdered(queue) {

@@ -19,6 +19,7 @@ type replica struct {
 	name                   string
 	binary                 string
 	settings               map[string]string
+	searches               bool
 	clock                  string // a file, see setClock; empty: the binary's clock cannot jump
 	brokerURL, storeURL    string // through the proxies
 	broker, store, service *testkit.FaultProxy
@@ -44,6 +45,9 @@ func (r *replica) start() error {
 	}
 	if r.name == "r2" { // it holds its queues while a stranger answers; the others go on sending
 		maps.Copy(env, healthEnvironment(strings.Split(env["QUEUES"], ",")))
+	}
+	if r.searches {
+		addSearch(env, r.service.Addr)
 	}
 	maps.Copy(env, r.settings)
 	if r.clock != "" {

@@ -47,7 +47,9 @@ func (s *stage) round(seed uint64, d time.Duration, lanes []lane) (*check.Histor
 	setHalfOpenEnds(faults, s.storeHalfOpenTimes())
 	h := &check.History{Queues: map[string]check.Queue{}, Publications: p.written, Faults: faults, Lags: meter.stop(), End: time.Now()}
 	for _, q := range s.mix.queues() {
-		h.Queues[q] = queueOf(q)
+		queue := queueOf(q)
+		queue.Searches = s.mix.searches(q)
+		h.Queues[q] = queue
 	}
 	err = s.fill(h)
 	separatePlanted(h, planted)
@@ -64,6 +66,7 @@ func (s *stage) fill(h *check.History) error {
 	h.Letters, h.Left, lettersErr = s.collect()
 	h.OverLimit, limitErr = s.collectOverLimit()
 	h.Listings = s.listings.take()
+	h.SearchMisses = s.service.searches.take()
 	if err := errors.Join(requestsErr, journalErr, processesErr, writesErr, lettersErr, limitErr); err != nil {
 		return err
 	}

@@ -109,8 +109,9 @@ func (m manner) action(id check.ID, number int) testkit.Action {
 // service is the one that all processes call.
 type service struct {
 	*testkit.Service
-	jobs   *jobRunner
-	hidden atomic.Bool // a stranger answers in its place
+	jobs     *jobRunner
+	searches *searchJournal
+	hidden   atomic.Bool // a stranger answers in its place
 
 	mu   sync.Mutex
 	hung chan struct{}  // closed when the service works again; nil: it works
@@ -119,7 +120,7 @@ type service struct {
 }
 
 func startService() (*service, error) {
-	s := &service{jobs: newJobRunner(), seen: map[string]int{}}
+	s := &service{jobs: newJobRunner(), searches: newSearchJournal(), seen: map[string]int{}}
 	var err error
 	s.Service, err = testkit.StartService(s.behave)
 	if err == nil {
@@ -129,6 +130,7 @@ func startService() (*service, error) {
 }
 
 func (s *service) behave(r testkit.Received) testkit.Action {
+	s.searches.noteRequest(r)
 	if r.Number == 1 {
 		s.see(r.Queue)
 	}
@@ -183,6 +185,8 @@ func (s *service) get(w http.ResponseWriter, r *http.Request) {
 		serveLoginPage(w)
 	case r.URL.Path == healthPath:
 		w.WriteHeader(http.StatusNoContent)
+	case r.URL.Path == searchPath:
+		s.search(w, r)
 	default:
 		s.lookup(w, r)
 	}

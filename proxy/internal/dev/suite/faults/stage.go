@@ -163,7 +163,7 @@ func allQueues(queue string) []string {
 }
 
 func (s *stage) newReplica(name string, run programs) (*replica, error) {
-	r := &replica{name: name, binary: run.binary, settings: run.settings}
+	r := &replica{name: name, binary: run.binary, settings: run.settings, searches: s.mix.search}
 	var brokerErr, storeErr, serviceErr, addrErr error
 	if s.mix.jobs {
 		r.sidecarAddr, r.releaseAddr, addrErr = testkit.ReserveAddr()

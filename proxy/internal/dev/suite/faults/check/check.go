@@ -15,7 +15,7 @@ const (
 
 // Check says what a run broke, in the order of the IDs' first publications.
 func Check(h *History) Report {
-	c := &checker{end: h.End, trouble: newTrouble(h), report: Report{Remarks: map[Remark]int{}}}
+	c := &checker{end: h.End, misses: h.SearchMisses, trouble: newTrouble(h), report: Report{Remarks: map[Remark]int{}}}
 	for _, s := range stories(h) {
 		c.findStrays(s)
 		for _, rule := range rules() {
@@ -35,6 +35,7 @@ func rules() []func(*checker, *story) {
 	return []func(*checker, *story){
 		(*checker).neverPublished, (*checker).lost, (*checker).left, (*checker).overLimit,
 		(*checker).atOnce, (*checker).unflagged, (*checker).secondPost, (*checker).onceUnderLookup, (*checker).tooEarly,
+		(*checker).onceUnderSearch,
 		(*checker).attempts, (*checker).attemptsSpent, (*checker).reportsRefused,
 		(*checker).afterDone, (*checker).unrecorded,
 		(*checker).lettersChanged, (*checker).lettersReason, (*checker).lettersRepeated,
@@ -44,6 +45,7 @@ func rules() []func(*checker, *story) {
 type checker struct {
 	end     time.Time
 	trouble *trouble
+	misses  map[ID][]time.Time
 	strays  []stray
 	report  Report
 }

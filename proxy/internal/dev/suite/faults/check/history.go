@@ -16,12 +16,14 @@ type History struct {
 	Listings     []Listing
 	Planted      []Planted
 	OverLimit    []OverLimit
-	End          time.Time // when the journals were closed
+	SearchMisses map[ID][]time.Time // when a search found no finished work
+	End          time.Time          // when the journals were closed
 }
 
 // Queue is how the program was set up for a queue.
 type Queue struct {
 	Policy      Policy
+	Searches    bool          // the lookup is a search
 	Timeout     time.Duration // FORWARD_TIMEOUT
 	Lease       time.Duration // DEDUP_LEASE
 	Silence     time.Duration // FORWARD_SILENCE; 0 without long work

@@ -34,6 +34,7 @@ const (
 	Stray              Remark = "sent by a process that was stopped past its lease between its look at the lease and the request"
 	AfterDoneOvertaken Remark = "sent after done: the success was recorded between the claim and the request"
 	LookupTooSoon      Remark = "worked twice under lookup: the request reached the service after its deadline"
+	SearchTooSoon      Remark = "sent again after a search: the service worked on past its deadline"
 	SkippedKilled      Remark = "attempt skipped: a process was killed"
 	SkippedStopped     Remark = "attempt skipped: a process was stopped past its lease"
 	SkippedStore       Remark = "attempt skipped: the store was away"

@@ -61,7 +61,7 @@ func (c *checker) unflagged(s *story) {
 		}
 		switch {
 		case r.Unknown || s.strays[r] || s.queue.Policy == DeadLetter:
-		case doubt != nil && s.queue.Policy == Retry:
+		case doubt != nil && (s.queue.Policy == Retry || s.queue.Searches):
 			c.violate(Unflagged, s.id, "%s; after %s", describe(r), describe(doubt))
 		case c.claimUnknown(s, r):
 			c.violate(Unflagged, s.id, "%s, though its record said unknown", describe(r))
@@ -92,7 +92,7 @@ func (c *checker) secondPost(s *story) {
 
 // onceUnderLookup: with a lookup nothing is sent after the work was done, and it is done once.
 func (c *checker) onceUnderLookup(s *story) {
-	if s.queue.Policy != Lookup {
+	if s.queue.Policy != Lookup || s.queue.Searches {
 		return
 	}
 	var worked []*Request
