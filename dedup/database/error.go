@@ -2,6 +2,7 @@ package database
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"strconv"
@@ -103,6 +104,7 @@ func (c *Conn) newError(ctx context.Context, err error) *Error {
 
 	postgresErr, fromPostgres := errors.AsType[*pgconn.PgError](err)
 	mysqlErr, fromMySQL := errors.AsType[*mysql.MySQLError](err)
+	_, isOtherHost := errors.AsType[x509.HostnameError](err)
 	contextErr := context.Cause(ctx)
 
 	switch {
@@ -123,6 +125,10 @@ func (c *Conn) newError(ctx context.Context, err error) *Error {
 		result.Cause = "this user's login sends the password itself, as PAM and IAM do, which needs a verified server"
 		result.Remedy = "add allowCleartextPasswords=true and sslmode=verify-full to {URL}, " +
 			"with sslrootcert=FILE for a private CA"
+
+	case isOtherHost:
+		result.Remedy = "write a host of the server's TLS certificate into {URL}; " +
+			"with a private CA, sslmode=verify-ca&sslrootcert=FILE accepts any host"
 
 	case contextErr != nil:
 		result.Cause = contextErr.Error()

@@ -32,6 +32,11 @@ func postgresOpener(config Config, target target, host host) (openFunc, error) {
 		return nil, withoutConnString(err)
 	}
 
+	verifyHostUnderSystemCAs(driverConfig.TLSConfig, driverConfig.Host)
+	for _, fallback := range driverConfig.Fallbacks {
+		verifyHostUnderSystemCAs(fallback.TLSConfig, fallback.Host)
+	}
+
 	if driverConfig.RuntimeParams["application_name"] == "" {
 		driverConfig.RuntimeParams["application_name"] = "rabbitonce"
 	}

@@ -135,7 +135,24 @@ func (o *tlsOptions) mysqlConfig(serverName string) (*tls.Config, error) {
 			return verifyChain(state.PeerCertificates, rootCAs)
 		}
 	}
+
+	verifyHostUnderSystemCAs(config, serverName)
 	return config, nil
+}
+
+// verifyHostUnderSystemCAs turns verify-ca without a CA file into verify-full, because anyone can get a certificate from
+// the system's CAs. It works on the finished configuration, which may be nil: PostgreSQL's driver also takes the mode
+// and the file from the environment and the home folder.
+func verifyHostUnderSystemCAs(config *tls.Config, host string) {
+	if config == nil || config.RootCAs != nil {
+		return
+	}
+
+	verifiesChain := config.VerifyPeerCertificate != nil || config.VerifyConnection != nil
+	if verifiesChain {
+		config.InsecureSkipVerify = false
+		config.ServerName = host
+	}
 }
 
 // loadRootCAs reads the CA file. Without a file it returns nil, which makes TLS use the system's CAs.
