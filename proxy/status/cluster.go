@@ -11,8 +11,9 @@ import (
 
 // The conditions in this file follow from the loss of a node of the broker's cluster.
 
-const lostConsumerRemedy = "Wait, or bring the lost node back. " +
-	`To shorten such waits on RabbitMQ 4.3, add "consumer-disconnected-timeout": 5000 to the queue's policy, ` +
+const lostConsumerRemedy = "Wait. If only the connection was lost, the broker returns them within 30 seconds. " +
+	"If a node of a cluster was lost, bring it back. " +
+	`To shorten the wait for a node on RabbitMQ 4.3, add "consumer-disconnected-timeout": 5000 to the queue's policy, ` +
 	"and set RABBITMQ_MANAGEMENT_URL so that rabbitonce sees it."
 
 // awaitsLostConsumer returns a notice if an ordered queue waits for the messages of its lost consumer.

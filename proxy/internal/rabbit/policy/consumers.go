@@ -1,5 +1,8 @@
 package policy
 
+// keyConsumers is the Key of the danger that other consumers are to an ordered queue.
+const keyConsumers = "consumers"
+
 // LearnOtherConsumers updates the verdict with whether the source queue has consumers outside this process.
 func (g *Guard) LearnOtherConsumers(present bool) {
 	g.mu.Lock()
@@ -47,14 +50,14 @@ func (f *dangerFinder) checkOtherConsumers(mayBeLost bool) {
 
 	danger := Danger{
 		Queue:  f.queue.Name,
-		Key:    "consumers",
+		Key:    keyConsumers,
 		What:   "the queue " + f.queue.Name + " has other consumers and no single active consumer, which breaks ORDERING",
 		Remedy: "run one replica and no other consumer, or " + Redeclare + "with x-single-active-consumer",
 	}
 	if mayBeLost {
 		danger.What = "the queue " + f.queue.Name + " counts another consumer: " +
 			"either the one that this replica lost with its node, which is harmless, or one that breaks ORDERING"
-		danger.Remedy = "bring the lost node back, or remove it from the cluster. If this warning stays, " + danger.Remedy
+		danger.Remedy = "if a node of the cluster is lost, bring it back or remove it. If this warning stays, " + danger.Remedy
 	}
 	f.found = append(f.found, danger)
 }

@@ -9,7 +9,10 @@
 //   - In every version, the queue counts the lost consumer until its node is back or forgotten. So no count shows that
 //     the deliveries have returned, or tells the lost consumer from a living one.
 //
+// Every queue also keeps the consumer if only this side of its connection was reset, as by a NAT. That lasts until the
+// broker misses the heartbeats.
+//
 // An ordered queue without a single active consumer therefore starts its next consumer only when the count has fallen
-// to 0, or the timeout has passed (order.go). Every other queue consumes at once, and only shows that the broker keeps
+// to 0, or both timeouts have passed (order.go). Every other queue consumes at once, and only shows that the broker keeps
 // messages (kept.go).
 package lostconsumer

@@ -12,6 +12,9 @@ import (
 const (
 	// margin follows the broker's timeout. It covers a timer that starts late, as after an election.
 	margin = 5 * time.Second
+	// heartbeatTimeout is how long the broker can take to give up a silent connection: three intervals of wire.Heartbeat
+	// (start_heartbeat_receiver in rabbit_heartbeat.erl).
+	heartbeatTimeout = 30 * time.Second
 	// electionTime is how long a count that shows nothing is taken for an election. That delays no message, because a
 	// message that is ready shows in the count.
 	electionTime = 10 * time.Second
@@ -148,7 +151,12 @@ func (t *Tracker) isWaitOver() bool {
 }
 
 // longestWait is how long after its first count the lost consumer may still have its deliveries.
-func (l *loss) longestWait() time.Duration { return l.keptFor + margin }
+func (l *loss) longestWait() time.Duration {
+	if l.announced { // the broker knows that the connection has ended
+		return l.keptFor + margin
+	}
+	return max(l.keptFor, heartbeatTimeout) + margin
+}
 
 // hasCompany reports whether the queue has another consumer to wait for, beside one that has just started. That start
 // has proved that the queue had a leader, so it repeats a count that fails or shows no consumer.

@@ -52,7 +52,7 @@ type loss struct {
 	hadNoOrder   bool          // the queue has one node, and another consumer shared its messages already
 
 	countedSince time.Time // when the broker first counted a consumer afterwards; zero until then
-	outlasted    bool      // the broker still counted one after keptFor
+	outlasted    bool      // the broker still counted one after longestWait
 }
 
 // NoteEnd notes that a session has ended with err, after this many deliveries.
@@ -102,7 +102,7 @@ func (t *Tracker) Problem() string {
 // show sets and returns the Problem.
 func (t *Tracker) show(until time.Time) string {
 	problem := "the broker seems to keep the messages of this replica's lost consumer, at most until " +
-		status.Clock(until) + "; from RabbitMQ 4.3 on, the policy key consumer-disconnected-timeout shortens such waits"
+		status.Clock(until) + "; from RabbitMQ 4.3 on, the policy key consumer-disconnected-timeout shortens the wait for a lost node"
 
 	t.problem.Store(&problem)
 	return problem

@@ -181,6 +181,12 @@ func (l *Leg) Lose() {
 	l.back.with(func() { l.back.severed = true })
 }
 
+// ResetClient resets only the client's end, as a NAT can. To the server the connection seems alive.
+func (l *Leg) ResetClient() {
+	l.Lose()
+	l.back.with(func() { l.back.broken = syscall.ECONNRESET })
+}
+
 // Stall keeps back what is written, until it is called with false.
 func (l *Leg) Stall(on bool) { l.stall(on, on) }
 

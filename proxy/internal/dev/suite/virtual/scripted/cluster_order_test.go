@@ -71,9 +71,9 @@ func TestOrderHoldsWhenTheNodeIsLost(t *testing.T) {
 		wait         string
 	}{
 		"default timeout":          {version: "4.3.6", wait: "60s..67s"},
-		"timeout by policy":        {version: "4.3.6", policy: true, wait: "5s..12s"},
+		"timeout by policy":        {version: "4.3.6", policy: true, wait: "35s..37s"},
 		"single active consumer":   {version: "4.3.6", singleActive: true, wait: "59s..61s"},
-		"a broker without timeout": {version: "3.10.8", wait: "0s..7s"},
+		"a broker without timeout": {version: "3.10.8", wait: "35s..37s"},
 	} {
 		options := onCluster(3, "ORDERING=queue", lostPrefetch, withAPI)
 		options.Broker.Version = c.version
@@ -90,6 +90,36 @@ func TestOrderHoldsWhenTheNodeIsLost(t *testing.T) {
 			killFirstNode(w, nodes)
 			wantResumedInOrder(w, ids, c.wait)
 			r.WantState("consuming")
+		})
+	}
+}
+
+func TestOrderHoldsWhenOnlyTheClientsSideIsReset(t *testing.T) {
+	for name, c := range map[string]struct{ version, queueType, ordering string }{
+		"3.10":         {"3.10.8", "quorum", "queue"},
+		"3.10, by key": {"3.10.8", "quorum", "key:header:customer"},
+		"4.3, classic": {"4.3.6", "classic", "queue"},
+		"4.3, quorum":  {"4.3.6", "quorum", "queue"},
+	} {
+		options := onCluster(1, "ORDERING="+c.ordering, lostPrefetch, withAPI)
+		options.Broker.Version = c.version
+		options.Arguments = amqp.Table{"x-queue-type": c.queueType}
+
+		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {
+			w.Broker.SetPolicy(fakebroker.Policy{Name: "short", Pattern: "^orders$", Definition: map[string]any{timeoutKey: int64(5000)}})
+			serveNodes(w)
+			r := startOnFirstNode(w)
+			ids := beginBacklog(w, 10)
+
+			for _, leg := range w.Net.Legs(r.Name, nodeAddresses[0]) {
+				leg.ResetClient()
+			}
+			time.Sleep(3 * time.Second)
+			w.WantText("the notice", clusterNotices(r), keepsLost, "only the connection")
+
+			wantResumedInOrder(w, ids, "15s..18s") // the fake broker gives a connection up after 20 seconds
+			w.WantLogged(0, waitIsOver)
+			w.Want("notices afterwards", clusterNotices(r), "")
 		})
 	}
 }
@@ -187,7 +217,7 @@ func TestALostConsumerIsNotBlamedForBreakingTheOrder(t *testing.T) {
 
 		killFirstNode(w, nodes)
 		time.Sleep(2 * time.Minute)
-		w.WantText("warnings", warnings(), "the one that this replica lost", "bring the lost node back")
+		w.WantText("warnings", warnings(), "the one that this replica lost", "if a node of the cluster is lost, bring it back")
 
 		nodes[0].Start()
 		time.Sleep(11 * time.Second)
