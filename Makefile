@@ -242,6 +242,7 @@ workers: ## compare the recipes with their frameworks' own workers (TEST=regexp)
 identity: $(GOTESTSUM) ## test shared IDs with an inbox, idempotency libraries and version 0.4 (TEST=regexp)
 	@.ci/install
 	@.ci/install examples
+	@.ci/install clients
 	@$(SERVER_TEST) -tags stacks $(CHOSEN) $(SUITE)/stacks/identity
 
 verdicts: $(GOTESTSUM) ## check that verify's verdicts hold on a busy machine (RUNS=10)

@@ -11,7 +11,8 @@ import (
 
 // MissingIDRemedy completes a sentence about DEDUP_ID_FROM finding no ID.
 const MissingIDRemedy = "set it to the field that holds the ID. If there is none, have the publisher set message_id, " +
-	"or set DEDUP_ON_MISSING_ID=hash, which treats identical messages as duplicates"
+	"or set DEDUP_ON_MISSING_ID=hash, which treats identical messages as duplicates, " +
+	"also different events that a move or a shovel has left without their routing keys"
 
 // ResponseHint names the likely cause of a failed request, and the setting to check.
 func ResponseHint(res forward.Result) string { return failureOf(res, time.Time{}).hint(hint.Setup{}) }

@@ -327,6 +327,7 @@ func (w *wiring) newSource() *consumer.Source {
 		Observer:  w.oversized.Attach(w.keeper.Broker),
 		Handlers:  w.handlers,
 		Replies:   w.newReplyWatch(),
+		Keys:      &consumer.KeyWatch{Queue: w.cfg.Name, Log: w.log, Warnings: w.warnings},
 		Lost:      w.lostConsumer,
 		Advisor:   w.newAdvisor(),
 		State:     w.sourceState,

@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 
 /** @typedef {import('amqplib').Message} Message */
+/** @typedef {import('amqplib').MessagePropertyHeaders} Headers */
 /** @typedef {string | number | null | undefined} Value */
 
 // Publishers send these texts for an unset value, so rabbitonce takes none of them as an ID.
@@ -38,12 +39,12 @@ export function plainKey(value) {
 }
 
 /**
- * The key for DEDUP_ID_FROM=hash.
- * @type {(message: Message) => string}
+ * The key for DEDUP_ID_FROM=hash, as in hashKey(message, 'orders').
+ * @type {(message: Message, queue?: string) => string}
  */
-export function hashKey({ fields, properties, content }) {
-  const exchange = properties.headers?.['x-rabbitonce-parked-exchange'] ?? fields.exchange;
-  const routingKey = properties.headers?.['x-rabbitonce-parked-routing-key'] ?? fields.routingKey;
+export function hashKey(message, queue = message.fields.routingKey) {
+  const { fields, properties, content } = message;
+  const { exchange, routingKey } = originalRoute(ownHeaders(message, queue), queue) ?? fields;
 
   const hash = createHash('sha256');
   for (const part of [exchange, routingKey, properties.type ?? '', content]) {
@@ -58,8 +59,8 @@ export function hashKey({ fields, properties, content }) {
  * The value of the place routing-key.
  * @type {(message: Message, queue: string) => string}
  */
-export function firstRoutingKey({ fields, properties }, queue) {
-  const headers = properties.headers ?? {};
+export function firstRoutingKey(message, queue) {
+  const headers = ownHeaders(message, queue);
   const [notedQueue, notedKey] = headers['x-rabbitonce-first-routing-key'] ?? [];
   const firstDeath = headers['x-death']?.findLast((death) => death.queue === queue);
 
@@ -67,6 +68,34 @@ export function firstRoutingKey({ fields, properties }, queue) {
     (notedQueue === queue ? notedKey : undefined) ??
     headers['x-rabbitonce-parked-routing-key'] ??
     firstDeath?.['routing-keys'][0] ??
-    fields.routingKey
+    (originalRoute(headers, queue) ?? message.fields).routingKey
   );
+}
+
+/**
+ * The exchange and key of the original, if the headers are those of a retry or a dead letter of rabbitonce.
+ * @type {(headers: Headers, queue: string) => {exchange: string, routingKey: string} | undefined}
+ */
+function originalRoute(headers, queue) {
+  const isParked = 'x-rabbitonce-parked-exchange' in headers;
+  if (!isParked && headers['x-rabbitonce-queue'] !== queue) return undefined;
+
+  const prefix = isParked ? 'x-rabbitonce-parked-' : 'x-rabbitonce-';
+  return { exchange: headers[prefix + 'exchange'], routingKey: headers[prefix + 'routing-key'] };
+}
+
+/**
+ * The message's headers, or none if it is a new event that has copied them from its cause.
+ * @type {(message: Message, queue: string) => Headers}
+ */
+function ownHeaders({ fields, properties }, queue) {
+  const headers = properties.headers ?? {};
+  const original = originalRoute(headers, queue);
+  if (fields.exchange === '' || fields.exchange !== original?.exchange) return headers;
+
+  const keysOfReturns = ['', queue, `${queue}.dead`, original.routingKey, headers['x-rabbitonce-first-routing-key']?.[1]];
+  const hasLooped = headers['x-death']?.some((death) => !death.queue.startsWith(`${queue}.wait.`));
+  const wasResent = 'x-delay' in headers || 'x-original-routingKey' in headers;
+
+  return keysOfReturns.includes(fields.routingKey) || hasLooped || wasResent ? headers : {};
 }

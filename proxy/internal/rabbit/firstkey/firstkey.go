@@ -25,9 +25,14 @@ func Of(d *broker.Delivery) (key string, rerouted bool) {
 	}
 
 	cameFromOtherQueue := !noted && d.Headers["x-death"] != nil
-	wasDelayed := d.Headers["x-delay"] != nil                   // by the delayed message exchange
-	wasRepublished := d.Headers["x-original-routingKey"] != nil // by Spring's RepublishMessageRecoverer
-	return key, cameFromOtherQueue || wasDelayed || wasRepublished
+	return key, cameFromOtherQueue || wasResent(d.Headers)
+}
+
+// wasResent reports whether the headers show a way of retrying that needs no dead-letter exchange.
+func wasResent(headers broker.Table) bool {
+	wasDelayed := headers["x-delay"] != nil                   // by the delayed message exchange
+	wasRepublished := headers["x-original-routingKey"] != nil // by Spring's RepublishMessageRecoverer
+	return wasDelayed || wasRepublished
 }
 
 // Note sets Header if a message has been in the queue before. It removes the Header of another queue.

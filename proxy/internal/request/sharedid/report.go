@@ -70,7 +70,9 @@ func (r *Report) Remedy() string {
 	}
 	text := "If they are different events, set " + setting + " and restart all replicas. "
 	if slices.Contains(id.ParseSources(r.Cure).Places(), id.PlaceRoutingKey) {
-		text += "A duplicate that has another routing key, or none, is then processed again. "
+		text += "A duplicate that has another routing key is then processed again. " +
+			"A message from the default exchange, as after a shovel, has no key, and so no ID: " +
+			"add no fallback for it, which would skip events. "
 	}
 
 	switch r.Handling {

@@ -36,7 +36,7 @@ func Cure(cfg *dedup.QueueConfig, e *id.Envelope, messageID id.ID, recorded id.K
 
 	// The tag does not say which of its parts differs.
 	var places []string
-	if recorded.HasKey() && !hasNumberedKey(e) {
+	if recorded.HasKey() && !hasNumberedKey(e) && !mayHash(cfg) {
 		places = append(places, id.PlaceRoutingKey)
 	}
 	if recorded.HasType() {
@@ -46,6 +46,12 @@ func Cure(cfg *dedup.QueueConfig, e *id.Envelope, messageID id.ID, recorded id.K
 	return Extend(cfg, messageID, places...)
 }
 
+// mayHash reports whether a message that has lost its routing key can get a hash as its ID. Events that differed only
+// in that key would share it.
+func mayHash(cfg *dedup.QueueConfig) bool {
+	return cfg.OnMissingID == dedup.MissingHash || slices.Contains(cfg.IDFrom.Places(), id.SourceHash)
+}
+
 // hasNumberedKey reports whether the routing key has segments that its kind omits, such as the number of a shard. These
 // can differ between duplicates, which routing-key would then give different IDs.
 func hasNumberedKey(e *id.Envelope) bool {
@@ -53,8 +59,11 @@ func hasNumberedKey(e *id.Envelope) bool {
 	return keyOfKind != e.FirstRoutingKey
 }
 
-// Extend returns DEDUP_ID_FROM, with places added to the source that has found an ID. That source stays as the fallback
-// for messages that lack the places. The result is "" if there is no place to add.
+// Extend returns DEDUP_ID_FROM, with places added to the source that has found an ID. The result is "" if there is no
+// place to add.
+//
+// Messages that lack the places get a fallback, but never one without an added routing key. A shovel takes that key from
+// any message, and nothing would then tell its event from a duplicate.
 func Extend(cfg *dedup.QueueConfig, messageID id.ID, places ...string) string {
 	source := cfg.Place(messageID)
 	present := id.ParseSources(source).Places()
@@ -67,7 +76,12 @@ func Extend(cfg *dedup.QueueConfig, messageID id.ID, places ...string) string {
 	if slices.Contains(present, id.SourceHash) { // hash must come first in its source
 		extended = source + "+" + strings.Join(added, "+")
 	}
-	replacement := []string{extended, source}
+
+	fallback := source
+	if slices.Contains(added, id.PlaceRoutingKey) {
+		fallback = id.PlaceRoutingKey + "+" + source
+	}
+	replacement := slices.Compact([]string{extended, fallback})
 
 	sources := strings.Split(cfg.IDFrom.String(), ",")
 	index := slices.Index(sources, source)

@@ -62,6 +62,7 @@ type SourceOptions struct {
 	Observer  session.Observer
 	Handlers  *delivery.Handlers
 	Replies   *ReplyWatch
+	Keys      *KeyWatch
 	Lost      *lostconsumer.Tracker
 	Advisor   *Advisor // nil unless DEDUP_MODE=observe
 }
@@ -146,6 +147,7 @@ func (q *Source) Receive(arrival message.Arrival) {
 	// Note the expiry and the routing keys as the broker sees them, before Restore puts the original ones back.
 	arrival.Expiry = message.ExpiryOf(arrival.Delivery, q.Limits().MessageTTL)
 	arrival.Delivered = message.RoutingKeysOf(arrival.Delivery)
+	delivered := route{exchange: arrival.Delivery.Exchange, key: arrival.Delivery.RoutingKey}
 
 	firstSeen, seenBefore := message.Restore(q.Cfg.Name, arrival.Delivery)
 	arrival.FirstSeen = firstSeen
@@ -154,6 +156,8 @@ func (q *Source) Receive(arrival message.Arrival) {
 		q.Advisor.learn(arrival.Delivery)
 		q.Replies.check(arrival.Delivery)
 	}
+
+	q.Keys.check(delivered, arrival.Delivery)
 
 	keyWasRestored := arrival.Delivered.Key != arrival.Delivery.RoutingKey
 	if keyWasRestored {

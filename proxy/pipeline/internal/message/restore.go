@@ -135,6 +135,8 @@ func (m *Message) restoreJob() {
 // firstSeen is the time of the message's first arrival if it comes from a wait queue, and otherwise now. seenBefore
 // reports whether the message has been delivered before.
 func Restore(queue string, d *broker.Delivery) (firstSeen time.Time, seenBefore bool) {
+	firstkey.DropInheritedHeaders(queue, d)
+
 	// In reject mode the broker dead-letters our own copy, so a redriven message may still carry that copy's state.
 	wasDeadLettered := DeadLetteredFrom(queue, d.Headers)
 	if wasDeadLettered {

@@ -31,7 +31,7 @@ func TestAConsumerComputesTheHandlersKey(t *testing.T) {
 	for name, c := range map[string]struct{ from, expression string }{
 		"joined": {"routing-key+json:/orderId", "joinedKey(firstRoutingKey(message, queue), order.orderId)"},
 		"plain":  {"json:/orderId", "plainKey(order.orderId)"},
-		"hash":   {"hash", "hashKey(message)"},
+		"hash":   {"hash", "hashKey(message, queue)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -35,7 +35,7 @@ func TestAnotherEventUnderAUsedIDIsKept(t *testing.T) {
 
 		s.WantLogged(1, sharedIDWarning, "level=WARN", "routing_key=order.shipped", "same_body=true")
 		s.WantLogged(50, "dead letter", "routing_key=order.shipped")
-		s.WantText("the log", fmt.Sprint(s.Logged(sharedIDWarning)), idFromEvent+",json:/orderId and", "is then processed again")
+		s.WantText("the log", fmt.Sprint(s.Logged(sharedIDWarning)), idFromEvent+" and", "is then processed again")
 		s.WantText("the page", statusPageOf(r), "messages share an ID", "routing-key+json:/orderId")
 		s.WantText("check", s.Command("check").Stdout, sharedIDWarning, idFromEvent, "rabbitonce redrive orders --reason conflict")
 
