@@ -68,7 +68,7 @@ func (c *client) runningMembers(ctx context.Context, queue members.Queue) []stri
 	return slices.DeleteFunc(queue.Online, isStopped)
 }
 
-// ReadOutage returns why a queue is down, for a caller that has counted no message in it. It returns "" if the queue is
+// ReadOutage returns why a queue is down, which no count over AMQP shows. It returns "" if the queue is
 // up, and if the management API is not configured or does not answer quickly.
 func ReadOutage(ctx context.Context, cfg *config.Config, name string) string {
 	if cfg.ManagementURL == "" {

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/base/format"
 	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/status"
@@ -25,7 +27,8 @@ type Report struct {
 	Replicas int      `json:"replicas"` // have ended the brake's pause and the waits in their process
 	Notes    []string `json:"notes,omitempty"`
 
-	paused bool // on all replicas
+	paused bool            // on all replicas
+	steps  []time.Duration // of the wait queues, once all were read
 }
 
 // count counts a message by its record, as Hasten has left it.
@@ -124,5 +127,17 @@ func (r *Report) Details() []string {
 			lines = append(lines, kept.text+": "+format.Number(kept.count))
 		}
 	}
+
+	if len(r.steps) > 0 {
+		lines = append(lines, "wait queues read: "+joinSteps(r.steps)+"; for those of an earlier RETRY_BACKOFF, run retry-now with that value")
+	}
 	return lines
+}
+
+func joinSteps(steps []time.Duration) string {
+	names := make([]string, len(steps))
+	for i, step := range steps {
+		names[i] = config.ShortDuration(step)
+	}
+	return strings.Join(names, ", ")
 }

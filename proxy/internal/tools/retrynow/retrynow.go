@@ -80,6 +80,7 @@ func Run(ctx context.Context, cfg *config.Config, queue *config.Queue, store *de
 
 	err = r.returnAll(ctx, stepCtx)
 	if err == nil {
+		r.report.steps = retrySteps(queue)
 		err = r.noteObstacles(ctx)
 	}
 

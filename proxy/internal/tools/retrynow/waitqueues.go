@@ -3,6 +3,7 @@ package retrynow
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
@@ -17,16 +18,20 @@ type waitQueue struct {
 	ready int
 }
 
+// retrySteps returns the delays of the wait queues that can hold retries under the present settings.
+func retrySteps(queue *config.Queue) []time.Duration {
+	if queue.Ordering.Enabled() { // its wait queue holds only dead letters that the broker has refused
+		return nil
+	}
+	return config.WaitSteps(queue.Retry.Backoff, queue.Retry.Hold)
+}
+
 // countWaitQueues returns the wait queues that hold retries, shortest wait first, and the sum of their messages. It
 // fails if one of them is known to be down.
 func countWaitQueues(
 	ctx context.Context, cfg *config.Config, conn *broker.Connection, queue *config.Queue,
 ) (inUse []waitQueue, total int, err error) {
-	if queue.Ordering.Enabled() { // its wait queue holds only dead letters that the broker has refused
-		return nil, 0, nil
-	}
-
-	for _, step := range config.WaitSteps(queue.Retry.Backoff, queue.Retry.Hold) {
+	for _, step := range retrySteps(queue) {
 		wait := broker.WaitQueue(queue.Name, step)
 
 		ready, _, err := broker.CountQueue(conn, wait.Queue, broker.AccessRead)
@@ -37,15 +42,14 @@ func countWaitQueues(
 			return nil, 0, fmt.Errorf("check queue %s: %w", wait.Queue, err)
 		}
 
+		// A queue without a leader counts as empty, and a leader without a majority as sound.
+		if outage := policy.ReadOutage(ctx, cfg, wait.Queue); outage != "" {
+			return nil, 0, fmt.Errorf("the queue %s is down, because %s: %s", wait.Queue, outage, members.DownRemedy)
+		}
+
 		if ready > 0 {
 			inUse = append(inUse, waitQueue{Destination: wait, ready: ready})
 			total += ready
-			continue
-		}
-
-		// A queue without a leader counts as empty too.
-		if outage := policy.ReadOutage(ctx, cfg, wait.Queue); outage != "" {
-			return nil, 0, fmt.Errorf("the queue %s is down, because %s: %s", wait.Queue, outage, members.DownRemedy)
 		}
 	}
 	return inUse, total, nil
