@@ -3,7 +3,9 @@ package config
 import (
 	"errors"
 	"fmt"
+	"net"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -14,8 +16,39 @@ type Bindings []Binding
 
 // EnvDecode parses comma-separated EXCHANGE/KEY entries. It implements envconfig's decoder.
 func (all *Bindings) EnvDecode(value string) (err error) {
+	if isListenAddress(value) {
+		*all = nil
+		return nil
+	}
+
 	*all, err = parseEntries(value, parseBinding)
 	return err
+}
+
+// isListenAddress reports whether a value of RABBITMQ_BIND is probably meant for a broker that shares the environment.
+func isListenAddress(value string) bool {
+	if host, _, err := net.SplitHostPort(value); err == nil && !strings.Contains(value, "/") {
+		value = host
+	}
+	return value == "localhost" || net.ParseIP(strings.Trim(value, "[]")) != nil
+}
+
+// encodedSign matches an entry whose key has a percent-encoded ", #, ' or *.
+var encodedSign = regexp.MustCompile(`/.*%2[237aA]`)
+
+// examineBindings reads from the text of RABBITMQ_BIND what the decoded value does not show.
+func (q *Queue) examineBindings(env *environment) {
+	value, _ := env.Lookup("RABBITMQ_BIND")
+	if isListenAddress(value) {
+		env.warn(env.lastLookup, "seems to be another program's address, and is ignored. A binding is EXCHANGE/KEY")
+	}
+
+	for entry := range strings.SplitSeq(value, ",") {
+		binding, err := parseBinding(strings.TrimSpace(entry)) // EnvDecode has reported an error
+		if err == nil && encodedSign.MatchString(entry) {
+			q.EncodedBind = append(q.EncodedBind, binding)
+		}
+	}
 }
 
 // Binding routes the messages of an exchange that match a key to a queue.

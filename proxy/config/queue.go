@@ -27,6 +27,7 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 	c.warnOfRepeatsWithoutDoneText(&q)
 	q.checkQueueNames(env)
 	q.checkReplies(env)
+	q.examineBindings(env)
 
 	if q.Forward.LongWork() {
 		if q.Forward.WorkConcurrency == 0 {
@@ -43,6 +44,7 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 
 	c.checkPlaces(name, "DEDUP_ID_FROM", q.Dedup.IDFrom)
 	c.checkPlaces(name, "ORDERING", q.Ordering.Keys)
+	c.warnOfKeylessFallback(&q)
 
 	if q.Ordering.Enabled() {
 		c.explainOrdering(&q)

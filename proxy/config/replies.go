@@ -9,6 +9,9 @@ import (
 	"unicode"
 )
 
+// directReplyName is the reply_to that a caller sets for direct reply-to. The broker appends a dot and the caller's address.
+const directReplyName = "amq.rabbitmq.reply-to"
+
 // replyQueues is the value of REPLY_TO.
 type replyQueues []replyQueue
 
@@ -70,7 +73,13 @@ func parseReplyQueue(entry string) (replyQueue, error) {
 		return replyQueue{}, errors.New("is not a queue name, which is UTF-8 of at most 255 bytes")
 	}
 
-	return replyQueue{name: name, anyEnding: anyEnding}, nil
+	return replyQueue{name: name, anyEnding: anyEnding || name == directReplyName}, nil
+}
+
+// missesBrokerNamed reports whether the entry is meant for the queues that the broker names, but covers none.
+func (q replyQueue) missesBrokerNamed() bool {
+	isOnlyPrefix := q.name == "amq.gen" || q.name == "amq.gen-"
+	return q.name == "amq.gen." || isOnlyPrefix && !q.anyEnding
 }
 
 // Enabled reports whether the service's answers become replies.
@@ -106,6 +115,9 @@ func (q *Queue) checkReplies(env *environment) {
 	}
 	env.report(problems...)
 
+	if slices.ContainsFunc(q.ReplyTo, replyQueue.missesBrokerNamed) {
+		env.warn("REPLY_TO", "has an entry that matches no queue, because the broker's names are amq.gen- and a random ending: write amq.*")
+	}
 	if slices.Contains(q.ReplyTo, replyQueue{anyEnding: true}) {
 		env.warn("REPLY_TO", "* lets a publisher have the service's answer written to other programs' queues: "+
 			"list the reply queues, such as amq.*")

@@ -107,6 +107,8 @@ type Queue struct {
 	Name string
 	// Bind lists the bindings that the queue is given and keeps, as EXCHANGE/KEY, comma-separated. Default: none.
 	Bind Bindings `env:"RABBITMQ_BIND"`
+	// EncodedBind lists those of Bind whose key has a percent-encoded wildcard or quote, which is therefore no mistake.
+	EncodedBind []Binding
 	// Prefetch limits unacknowledged deliveries. 0 is 4 x FORWARD_CONCURRENCY, or two batches for each. It is lowered to what LongestHold allows.
 	Prefetch int `env:"PREFETCH, default=0"`
 	// DeadLetterMode is queue (publish to DeadLetterQueue) or reject (use the source queue's dead-letter exchange).
