@@ -225,6 +225,52 @@ tests:
       - eval_time: 16m
         alertname: RabbitonceDeadLettersNotPublished
         exp_alerts: []
+  - name: 'RabbitonceBindingFails: not at a start, and over when it binds'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_bindings_up{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0 0 1 1 1 0x9 1x9'
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: RabbitonceBindingFails
+        exp_alerts: []
+      - eval_time: 11m
+        alertname: RabbitonceBindingFails
+        exp_alerts:
+          - exp_labels: {job: 'rabbitonce', queue: 'orders', severity: 'critical'}
+            exp_annotations:
+              summary: 'A binding of queue orders fails'
+              description: 'While the binding is missing, the broker drops its messages.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceBindingFails.md'
+      - eval_time: 16m
+        alertname: RabbitonceBindingFails
+        exp_alerts: []
+  - name: 'RabbitonceRepliesFail: not for callers that have gone'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_replies_total{job="rabbitonce", instance="a:8085", queue="orders", result="sent"}'
+        values: '0+5x40'
+      - series: 'rabbitonce_replies_total{job="rabbitonce", instance="a:8085", queue="orders", result="no-content"}'
+        values: '0+5x40'
+      - series: 'rabbitonce_replies_total{job="rabbitonce", instance="a:8085", queue="orders", result="gone"}'
+        values: '0+5x40'
+      - series: 'rabbitonce_replies_total{job="rabbitonce", instance="a:8085", queue="orders", result="not-allowed"}'
+        values: '0x9 5x30'
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: RabbitonceRepliesFail
+        exp_alerts: []
+      - eval_time: 11m
+        alertname: RabbitonceRepliesFail
+        exp_alerts:
+          - exp_labels: {job: 'rabbitonce', queue: 'orders', severity: 'warning'}
+            exp_annotations:
+              summary: 'Replies of queue orders fail'
+              description: 'The work is done, but its callers wait in vain.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceRepliesFail.md'
+      - eval_time: 30m
+        alertname: RabbitonceRepliesFail
+        exp_alerts: []
   - name: 'RabbitonceQueueDown: one alert for all replicas, not during a restart, and over when the queue is back'
     interval: 1m
     input_series:

@@ -231,6 +231,24 @@ groups:
           description: 'The retries or dead letters of {{ $labels.queue }} that it holds are out of reach until its nodes are back.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceQueueDown.md
 
+      - alert: RabbitonceBindingFails
+        expr: min by (job, queue) (rabbitonce_bindings_up) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: A binding of queue {{ $labels.queue }} fails
+          description: 'While the binding is missing, the broker drops its messages.'
+          runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceBindingFails.md
+
+      # A caller that has gone, and an answer without content, are no failures.
+      - alert: RabbitonceRepliesFail
+        expr: sum by (job, queue) (increase(rabbitonce_replies_total{result!~"sent|no-content|gone"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Replies of queue {{ $labels.queue }} fail
+          description: 'The work is done, but its callers wait in vain.'
+          runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceRepliesFail.md
+
       - alert: RabbitonceUnknownOutcomes
         expr: |
           sum by (job, queue) (

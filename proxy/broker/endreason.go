@@ -51,7 +51,8 @@ var endReasons = [...]EndDescription{
 		name: "queue-missing",
 		What: "there is no such queue",
 		Remedy: "Create the queue and its bindings, which are deleted with a queue, or correct QUEUES or the vhost in RABBITMQ_URL. " +
-			"RABBITMQ_DECLARE=true would declare it as a quorum queue without bindings, and so does the following command on the broker.",
+			"With RABBITMQ_DECLARE=true, starting or resuming declares it, with the bindings of RABBITMQ_BIND. " +
+			"The following command on the broker declares it as a quorum queue without bindings.",
 		Meanwhile: "Messages published to this queue now are lost: the broker drops what it cannot route, and still confirms it. " +
 			"Consuming resumes as soon as the queue exists.",
 		hint: "messages published to it are lost while it or its bindings are missing; " +

@@ -91,7 +91,7 @@ func (r *Refusals) Add(err error) bool {
 
 	for i, known := range *r {
 		if known.needed == added.needed {
-			(*r)[i].Names = slices.Concat(known.Names, added.Names)
+			(*r)[i].Names = slices.Compact(slices.Concat(known.Names, added.Names))
 			return true
 		}
 	}

@@ -26,7 +26,7 @@ func checkBindings(ctx context.Context, cfg *config.Config, conn *broker.Connect
 		check := bindingCheck{subject: findingSubject("bindings of " + queue.Name), queue: queue, conn: conn}
 		checks = append(checks, func() []finding {
 			if readErr != nil {
-				return append(check.checkPermissions(), check.checkExchanges()...)
+				return slices.Concat(check.checkPermissions(), check.checkExchanges(), check.checkKeys())
 			}
 			return append(check.checkPermissions(), check.compareWith(existing)...)
 		})
@@ -109,6 +109,17 @@ func (c bindingCheck) checkExchanges() (findings []finding) {
 	return findings
 }
 
+// checkKeys reports the keys that look wrong on an exchange of unknown type.
+func (c bindingCheck) checkKeys() (findings []finding) {
+	var unread *policy.Bindings
+	for _, wanted := range c.queue.Bind {
+		if mistake := unread.MistakeIn(&c.queue, wanted); mistake != nil {
+			findings = append(findings, c.subject.warn(mistake.What, mistake.Remedy))
+		}
+	}
+	return findings
+}
+
 func (c bindingCheck) missingExchange(exchange string) finding {
 	return c.subject.fail("the exchange "+exchange+" does not exist", "declare it, or correct RABBITMQ_BIND")
 }
@@ -116,7 +127,11 @@ func (c bindingCheck) missingExchange(exchange string) finding {
 // compareWith reports each wanted binding, and then the queue's other bindings.
 func (c bindingCheck) compareWith(existing *policy.Bindings) (findings []finding) {
 	for _, wanted := range c.queue.Bind {
-		findings = append(findings, c.judge(wanted, existing.StateOf(c.queue.Name, wanted)))
+		findings = append(findings, c.judge(wanted, existing))
+
+		if matched := narrowMatch(wanted.Key); matched != "" && existing.IsTopic(wanted.Exchange) {
+			findings = append(findings, c.subject.info("%s matches only %s: the key # matches every message", wanted, matched))
+		}
 	}
 	findings = slices.Compact(findings) // several keys of a missing exchange
 
@@ -134,8 +149,26 @@ func (c bindingCheck) compareWith(existing *policy.Bindings) (findings []finding
 	return findings
 }
 
-func (c bindingCheck) judge(wanted config.Binding, state policy.BindingState) finding {
+// narrowMatch says what a topic exchange matches with a key that is easily taken to match everything. It is "" for other keys.
+func narrowMatch(key string) string {
+	switch key {
+	case "":
+		return "an empty routing key"
+	case "*":
+		return "routing keys without a dot"
+	default:
+		return ""
+	}
+}
+
+func (c bindingCheck) judge(wanted config.Binding, existing *policy.Bindings) finding {
 	entry := wanted.String()
+	state := existing.StateOf(c.queue.Name, wanted)
+
+	exchangeFits := state == policy.BindingExists || state == policy.BindingMissing
+	if mistake := existing.MistakeIn(&c.queue, wanted); mistake != nil && exchangeFits {
+		return c.subject.warn(mistake.What, mistake.Remedy)
+	}
 
 	switch state {
 	case policy.BindingExists:
@@ -150,6 +183,6 @@ func (c bindingCheck) judge(wanted config.Binding, state policy.BindingState) fi
 			"to filter by headers, remove the entry and its binding, and bind in the broker's definitions")
 	default:
 		return c.subject.warn(entry+" is missing, so its messages do not reach the queue",
-			"start rabbitonce with this RABBITMQ_BIND, which adds it once the queue exists")
+			"start rabbitonce with this RABBITMQ_BIND, which adds it once the queue exists; if it runs already, its log says why it cannot")
 	}
 }

@@ -57,6 +57,9 @@ func judgeQueueState(queue string, state admin.FailuresAnswer) (findings []findi
 	for _, notice := range notices {
 		if needsAttention(notice) {
 			warning := subject.warn(describeNotice(notice), notice.RemedyFor(queue))
+			if cannotBind(notice) {
+				warning = subject.fail(describeNotice(notice), notice.RemedyFor(queue))
+			}
 			warning.headline = notice.What
 			findings = append(findings, warning)
 		} else {
@@ -77,6 +80,9 @@ func describeNotice(n status.Notice) string {
 	detail := strings.TrimPrefix(n.Said, problem+": ")
 	return n.What + " (" + answer.OneLine(detail) + ")"
 }
+
+// cannotBind reports whether the process has tried a binding in vain. No probe shows some causes, such as a topic permission.
+func cannotBind(n status.Notice) bool { return n.Name == "bindings" && n.Said != "" }
 
 // needsAttention reports whether a notice describes a problem, rather than the effect of a deliberate setting.
 func needsAttention(n status.Notice) bool { return n.Name != status.ConditionMissingIDChosen }

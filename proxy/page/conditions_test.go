@@ -68,6 +68,16 @@ func TestConditions(t *testing.T) {
 			"kept-by-lost-consumer", consumed,
 			[]string{"lost consumer", "until noon", "consumer-disconnected-timeout"},
 		},
+		"wrong binding": {
+			func(s snapshot) { s.WrongBindings = []string{"shop/orders*"} },
+			"wrong-binding", consumed,
+			[]string{"match no message", "shop/orders*"},
+		},
+		"failing replies": {
+			func(s snapshot) { s.FailedReplies = "5 as refused" },
+			"replies", consumed,
+			[]string{"Replies fail", "5 as refused", "Retryable failures: 0"},
+		},
 		"wait queue down": {
 			func(s snapshot) { s.QueuesDown = map[string]string{"orders.wait.2m": "it has no leader"} },
 			"own-queue-down", consumed,

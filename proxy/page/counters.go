@@ -15,7 +15,7 @@ var tallyTexts = [...]struct{ label, hint string }{
 	status.TallyDone:        {"Done", "the service did the work"},
 	status.TallyDuplicates:  {"Duplicates stopped", "already done, not sent again"},
 	status.TallyDeferred:    {"Deferred", "the service asked for a retry"},
-	status.TallyFailed:      {"Failed requests", "retried later"},
+	status.TallyFailed:      {"Retryable failures", "retried later"},
 	status.TallyUnknown:     {"Unknown outcomes", "may have been processed"},
 	status.TallyDeadLetters: {"Dead letters", "set aside for an operator"},
 	status.TallyUnrecorded:  {"Not recorded", "done, but a duplicate would be sent"},

@@ -17,3 +17,12 @@ func (w *wiring) newReplyWatch() *consumer.ReplyWatch {
 	canReply := w.cfg.ReplyTo.Enabled() || w.shared.Cfg.Publish.Enabled()
 	return &consumer.ReplyWatch{CanReply: canReply, Warnings: w.warnings}
 }
+
+// failedReplies describes the queue's failing replies, or returns "".
+func (q *Queue) failedReplies() string {
+	replies := q.deliverer.Completer.Replies
+	if replies == nil {
+		return ""
+	}
+	return replies.Failures(q.cfg.Name)
+}

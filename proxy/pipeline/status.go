@@ -56,6 +56,8 @@ func (q *Queue) Status() status.Queue {
 
 	s.QueuesDown = q.loop.Guard.QueuesDown()
 	s.Bindings = q.bindings.status()
+	s.WrongBindings = q.loop.Guard.BindingMistakes()
+	s.FailedReplies = q.failedReplies()
 	s.Symptoms = q.symptoms.Report()
 	s.InWaitQueues = q.symptoms.InWaitQueues()
 	s.SharedIDs = q.source.Telemetry.SharedIDs()

@@ -76,6 +76,8 @@ func Conditions() []Condition {
 		{"brake", SeveritySlowed, brakeOn},
 		{"memory", SeveritySlowed, memoryShort},
 		{"bindings", SeverityWarning, bindingFails},
+		{"wrong-binding", SeverityWarning, bindingIsWrong},
+		{"replies", SeverityWarning, repliesFail},
 		{"own-queue-down", SeverityWarning, ownQueuesDown},
 		{"kept-by-lost-consumer", SeverityWarning, lostConsumerKeepsMessages},
 		{"dead-letter-publishing", SeverityWarning, deadLetterPublishingDown},

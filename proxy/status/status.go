@@ -63,6 +63,9 @@ type Queue struct {
 	Bindings *Dependency `json:"bindings,omitempty"` // nil without RABBITMQ_BIND
 	Search   *Dependency `json:"search,omitempty"`   // nil without FORWARD_LOOKUP_TEXT
 
+	WrongBindings []string `json:"wrong_bindings,omitempty"` // entries of RABBITMQ_BIND that seem to match no message
+	FailedReplies string   `json:"failed_replies,omitempty"` // empty unless replies fail
+
 	SlowStore *SlowStore `json:"slow_store,omitempty"` // nil unless the store limits the queue's speed
 
 	Unlisted *Unlisted `json:"unlisted_2xx,omitempty"` // nil without such an answer in the last 15 minutes

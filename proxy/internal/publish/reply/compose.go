@@ -18,6 +18,8 @@ func compose(cfg *config.Config, queue *config.Queue, d *broker.Delivery, answer
 	switch {
 	case answer != nil && !forward.HasContent(answer.Status):
 		return nil, lossf(noContent, "the service answered %d", answer.Status)
+	case !queue.ReplyTo.Allow(d.ReplyTo) && strings.HasPrefix(d.ReplyTo, "amq."):
+		return nil, lossf(notAllowed, "the broker gives each caller another name: add amq.* to REPLY_TO")
 	case !queue.ReplyTo.Allow(d.ReplyTo):
 		return nil, lossf(notAllowed, "if this reply_to is a caller's queue, add it to REPLY_TO")
 	case isOwnQueue(cfg, d.ReplyTo):

@@ -13,6 +13,7 @@ type telemetry struct {
 	counts   map[Result]prometheus.Counter
 	log      *slog.Logger
 	throttle logthrottle.Throttle // by result
+	health   health
 }
 
 func newCounts() *prometheus.CounterVec {
@@ -34,10 +35,12 @@ func newTelemetry(queue string, counts *prometheus.CounterVec, log *slog.Logger)
 func (t *telemetry) report(id, address string, lost *loss) {
 	if lost == nil {
 		t.counts[sent].Inc()
+		t.health.note(sent)
 		return
 	}
 
 	t.counts[lost.result].Inc()
+	t.health.note(lost.result)
 	if lost.result == noContent { // the service's choice
 		return
 	}

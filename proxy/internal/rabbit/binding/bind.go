@@ -29,6 +29,9 @@ func explain(err error) error {
 		return fmt.Errorf("broker said: %w; declare the exchange, or correct RABBITMQ_BIND", err)
 	case broker.HasCode(err, internalError):
 		return fmt.Errorf("broker said: %w; check that a majority of its nodes is running", err)
+	case strings.Contains(err.Error(), "access to topic '"):
+		return fmt.Errorf("broker said: %w; allow this key in the read pattern of the user's topic permission "+
+			"(set_topic_permissions of rabbitmqctl), or in the token's scope", err)
 	case strings.Contains(err.Error(), "access to queue '"):
 		return broker.ExplainOn(broker.AccessWrite, err)
 	default:

@@ -72,6 +72,9 @@ func (b *Bindings) StateOf(queue string, wanted config.Binding) BindingState {
 	return BindingMissing
 }
 
+// IsTopic reports whether an exchange is a topic exchange.
+func (b *Bindings) IsTopic(exchange string) bool { return b.exchanges[exchange].Type == typeTopic }
+
 // ExistingBinding is a binding that a queue has in the broker.
 type ExistingBinding struct {
 	config.Binding

@@ -30,6 +30,8 @@ type Guard struct {
 	reading *Reading
 	broker  Broker
 	changed chan struct{} // closed and replaced with each verdict
+
+	bindingMistakes []string // guarded by mu; replaced, never changed
 }
 
 // NewGuard returns a guard that is not connected to a Reader, so policies are unchecked.
@@ -106,6 +108,8 @@ func (g *Guard) update(change func()) {
 	defer g.mu.Unlock()
 
 	change()
+	g.judgeBindingsLocked()
+
 	current := Judge(g.reading, g.queue, g.broker)
 	previous := g.verdict.Swap(current)
 
@@ -127,7 +131,11 @@ func (g *Guard) update(change func()) {
 
 func (g *Guard) reportBegun(danger Danger) {
 	attributes := append(danger.attributes(), "risk", danger.What, "hint", danger.Remedy)
-	g.log.Warn(RiskMessage, attributes...)
+	if danger.Key == keyConsumers {
+		g.log.Warn("another consumer can break the order of this queue", attributes...)
+	} else {
+		g.log.Warn(RiskMessage, attributes...)
+	}
 
 	if g.gauge != nil {
 		g.gauge.WithLabelValues(g.queue.Name, danger.Queue, danger.Policy, danger.Key, danger.action()).Set(1)

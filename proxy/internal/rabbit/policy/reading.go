@@ -58,6 +58,9 @@ func read(ctx context.Context, cfg *config.Config, sources []config.Queue, earli
 		if err := reading.readQueuesOf(ctx, api, &source); err != nil {
 			return nil, err
 		}
+		if err := reading.readBoundExchanges(ctx, api, &source); err != nil {
+			return nil, err
+		}
 	}
 	return reading, nil
 }

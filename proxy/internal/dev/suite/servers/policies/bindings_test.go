@@ -85,6 +85,29 @@ func TestTheAdvisedPermissionsAllowBinding(t *testing.T) {
 	d.WantCheck(settings, 0, [][]string{{"ok", "bindings of", "as binding needs"}})
 }
 
+func TestCheckFailsWhileATopicPermissionForbidsABinding(t *testing.T) {
+	t.Parallel()
+	d := fixture.NewDeployment(t, nil)
+	user, exchange := "binder-"+d.Queue, "events-"+d.Queue
+	d.AddUser(user)
+	d.Grant(user, "/", fixture.AllPermissions)
+	d.Must(d.Client.DeclareExchange(exchange, amqp.ExchangeTopic))
+	allowKeys := func(pattern string) {
+		d.Manage(http.MethodPut, "topic-permissions/%2F/"+user, fixture.Object{"exchange": exchange, "write": "", "read": pattern}, nil)
+	}
+
+	allowKeys("^invoices")
+	settings := fixture.Env{"RABBITMQ_URL": fixture.URLOf(user), "RABBITMQ_BIND": exchange + "/orders.*"}
+	r := d.Start(settings)
+	r.WaitProblem("bind to", "set_topic_permissions")
+	d.UntilEvery(fixture.SlowPoll, "check reaches the process, and fails", func() (bool, error) {
+		return strings.Contains(r.RunCommand(d.Settings(settings), "check").Out, "FAIL  process of"), nil
+	})
+
+	allowKeys("^orders")
+	awaitBinding(d, exchange, "grant")
+}
+
 func TestCheckComparesBindings(t *testing.T) {
 	t.Parallel()
 	d := fixture.NewDeployment(t, nil)

@@ -87,7 +87,7 @@ func TestAFailingBindingIsShownAndStopsNothing(t *testing.T) {
 		r.WantMetric(bindingsUp, 0)
 		r.WantState(status.StateWaiting, "bindings of queue orders: bind to billing/paid", "declare the exchange")
 		w.WantLogged(1, "waiting", "part=bindings")
-		must.Contain(t, w.Command("check").Stdout, "a binding of RABBITMQ_BIND fails", "the exchange billing does not exist")
+		must.Contain(t, w.Command("check").Stdout, "FAIL  process of orders", "a binding of RABBITMQ_BIND fails", "the exchange billing does not exist")
 
 		w.Broker.DeclareExchange("billing", "direct")
 		time.Sleep(1100 * time.Millisecond)
@@ -107,6 +107,7 @@ func TestABindingThatTimesOutKeepsTheConsumerConnected(t *testing.T) {
 		time.Sleep(time.Minute)
 		wantConsumersUndisturbed(w)
 		r.WantState(status.StateWaiting, "bind to billing/paid", "due to timeout", "a majority of its nodes")
+		w.WantText("the page", statusPageOf(r), "a cluster without a majority")
 
 		w.Broker.TimeOutBindings(false)
 		time.Sleep(1100 * time.Millisecond)
@@ -169,5 +170,68 @@ func TestManyBindingsAreMadeLessOften(t *testing.T) {
 
 		w.Await("the binding", func() bool { return w.Broker.Send("shop", "key-0", world.Message("a")) })
 		w.WantDuration("until the binding is back", w.Elapsed(), "8s..9s")
+	})
+}
+
+func TestAnEvidentlyWrongBindingIsShown(t *testing.T) {
+	const wrong = "a binding of RABBITMQ_BIND seems to match no message"
+
+	for _, c := range []struct {
+		entry   string
+		hasAPI  bool
+		isWrong bool
+		check   string
+	}{
+		{"shop/orders*", false, true, "whole word"},
+		{"shop/orders#", true, true, "whole word"},
+		{"shop/orders.**", true, true, "whole word"},
+		{"shop/orders/*", false, true, "whole word"},
+		{`shop/"orders.*"`, true, true, "quotes"},
+		{"billing/paid.*", true, true, "direct exchange"},
+		{"shop/", true, false, "only an empty routing key"},
+		{"shop/*", true, false, "only routing keys without a dot"},
+		{"shop/orders.#", true, false, "shop/orders.# exists"},
+		{"shop/jobs.c%23", true, false, "shop/jobs.c# exists"},
+		{"logs/any*", true, false, "logs/any* exists"},
+	} {
+		options := world.Options{Environ: []string{"RABBITMQ_BIND=" + c.entry}}
+		if c.hasAPI {
+			options.Environ = append(options.Environ, withAPI)
+		}
+
+		world.RunCase(t, c.entry, options, func(t *testing.T, w *world.World) {
+			declareExchanges(w)
+			w.Broker.DeclareExchange("logs", "fanout")
+			r := w.Start("first")
+			time.Sleep(10 * time.Second)
+
+			r.WantState(status.StateConsuming)
+			w.Want("logged", len(w.Logged(wrong)) > 0, c.isWrong)
+			w.Want("on the page", strings.Contains(clusterNotices(r), wrong), c.isWrong)
+
+			r.Stop()
+			report := w.Command("check").Stdout
+			must.Contain(t, report, c.check)
+			if !c.isWrong {
+				must.Omit(t, report, "warn  bindings", "FAIL  bindings")
+			}
+		})
+	}
+}
+
+func TestResumingDeclaresAndBindsADeletedQueue(t *testing.T) {
+	world.Run(t, withBindings(), func(t *testing.T, w *world.World) {
+		declareExchanges(w)
+		r := w.Start("first")
+		time.Sleep(time.Second)
+		w.Command("pause", world.Queue, "--all-replicas", "--wait")
+
+		w.Broker.Delete(world.Queue)
+		time.Sleep(10 * time.Minute)
+		must.Contain(t, statusPageOf(r), "resuming declares it")
+
+		w.Command("resume", world.Queue, "--all-replicas")
+		time.Sleep(10 * time.Second)
+		wantBound(w)
 	})
 }

@@ -115,9 +115,9 @@ func TestOrderHoldsWhenOnlyTheClientsSideIsReset(t *testing.T) {
 				leg.ResetClient()
 			}
 			time.Sleep(3 * time.Second)
-			w.WantText("the notice", clusterNotices(r), keepsLost, "only the connection")
+			w.WantText("the notice", statusPageOf(r), "keeps the messages", "only the connection")
 
-			wantResumedInOrder(w, ids, "15s..18s") // the fake broker gives a connection up after 20 seconds
+			wantResumedInOrder(w, ids, "13s..18s") // the fake broker gives a connection up 20 seconds after its last frame
 			w.WantLogged(0, waitIsOver)
 			w.Want("notices afterwards", clusterNotices(r), "")
 		})

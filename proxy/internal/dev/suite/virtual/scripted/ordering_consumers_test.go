@@ -11,6 +11,8 @@ import (
 	"rabbitonce/proxy/internal/rabbit/policy"
 )
 
+const orderAtRisk = "another consumer can break the order of this queue"
+
 var orderedWithAPI = []string{"ORDERING=queue", "RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress}
 
 func TestAnOrderedQueueWarnsWhileItHasOtherConsumers(t *testing.T) {
@@ -23,7 +25,7 @@ func TestAnOrderedQueueWarnsWhileItHasOtherConsumers(t *testing.T) {
 		second := w.Start("second")
 		time.Sleep(15 * time.Second)
 		w.WantText("warnings", warnings(), "breaks ORDERING", "x-single-active-consumer")
-		w.WantLogged(2, policy.RiskMessage, "key=consumers")
+		w.WantLogged(2, orderAtRisk, "key=consumers")
 		first.WantMetric(`rabbitonce_queue_danger{key="consumers"}`, 1)
 
 		second.Stop()
@@ -41,6 +43,7 @@ func TestStandbyReplicasCauseNoWarning(t *testing.T) {
 
 			time.Sleep(time.Minute)
 			w.WantLogged(0, policy.RiskMessage)
+			w.WantLogged(0, orderAtRisk)
 		})
 	}
 }

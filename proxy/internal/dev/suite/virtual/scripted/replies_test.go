@@ -355,3 +355,42 @@ func TestABacklogOfDirectRepliesIsAnswered(t *testing.T) {
 		})
 	}
 }
+
+func TestTheNameOfDirectReplyToCoversItsCallers(t *testing.T) {
+	world.Run(t, withReplies, func(_ *testing.T, w *world.World) {
+		const address = "amq.rabbitmq.reply-to.g1h2"
+		w.Broker.AddRequester(address)
+		r := startReplying(w, "REPLY_TO=amq.rabbitmq.reply-to")
+
+		callWith(w, address, "a")
+		callWith(w, "amq.gen-1", "b")
+		time.Sleep(5 * time.Second)
+
+		wantReplies(r, "sent", 1)
+		wantReplies(r, "not-allowed", 1)
+		w.WantText("the hint", fmt.Sprint(w.Logged(replyFailed)), "add amq.* to REPLY_TO")
+	})
+}
+
+func TestFailingRepliesAreShownUntilOneIsSent(t *testing.T) {
+	world.Run(t, withReplies, func(_ *testing.T, w *world.World) {
+		r := startReplying(w)
+		callWith(w, "replies.gone", "left")
+		time.Sleep(5 * time.Second)
+		w.Want("notices after a caller has gone", clusterNotices(r), "")
+
+		callWith(w, "answers", "a")
+		time.Sleep(10 * time.Minute)
+		w.WantText("the page", clusterNotices(r), "replies fail")
+		w.WantText("check", w.Command("check").Stdout, "replies fail", "not-allowed", "REPLY_TO")
+
+		callWith(w, "answers", "b")
+		time.Sleep(time.Second)
+		callWith(w, replyQueue, "c")
+		time.Sleep(time.Minute)
+		w.WantText("the page while some fail", clusterNotices(r), "replies fail")
+
+		time.Sleep(5 * time.Minute)
+		w.Want("notices afterwards", clusterNotices(r), "")
+	})
+}
