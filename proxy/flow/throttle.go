@@ -27,6 +27,7 @@ const (
 // one, to spare a cold service. After repeated failures, the brake limits them: see brake.go.
 type throttle struct {
 	maxSlots int
+	prefetch int
 	brake    *brake.Brake // its level changes only under mu
 
 	mu         sync.Mutex
@@ -39,7 +40,8 @@ type throttle struct {
 	rampStart     time.Time // zero until the first slot is requested
 	rampSuccesses int
 
-	overtakes   int // slots in a row that went to the newest waiter
+	pauseIsLong bool // of the latest pause for all messages: see passover.go
+	overtakes   int  // slots in a row that went to the newest waiter
 	lastFailure Failure
 	cutOffAt    time.Time  // when the failures in a row began, if their first request got no response
 	exemption   *exemption // nil unless an operator has released the brake
@@ -47,8 +49,9 @@ type throttle struct {
 
 // waiter is a delivery that waits for a worker slot.
 type waiter struct {
-	granted chan error // receives nil with a slot, or ErrHeldTooLong
-	since   time.Time
+	granted   chan error // receives nil with a slot, ErrHeldTooLong or brake.ErrPassedOver
+	since     time.Time
+	candidate *brake.Candidate // may be nil
 }
 
 func newThrottle(maxSlots, brakeAfter int) *throttle {
@@ -82,6 +85,9 @@ func (t *throttle) acquire(ctx context.Context, waitingSince time.Time) error {
 	defer t.waiterPool.Put(w)
 
 	w.since = waitingSince
+	w.candidate, _ = ctx.(*brake.Candidate)
+	defer func() { w.candidate = nil }() // the pool must not keep a message in memory
+
 	element := t.waiting.PushBack(w)
 	t.grantLocked()
 	t.mu.Unlock()
@@ -198,6 +204,10 @@ func (t *throttle) oldestLocked() *waiter {
 
 // nextLocked returns the waiter that gets the next slot: the oldest, unless the brake wants to try the newest.
 func (t *throttle) nextLocked() *list.Element {
+	if t.passesOverLocked() {
+		return t.newestLocked()
+	}
+
 	if t.brake.State().NewestNext && t.overtakes < maxOvertakes {
 		t.overtakes++
 		return t.waiting.Back()

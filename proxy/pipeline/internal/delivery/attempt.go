@@ -32,6 +32,7 @@ type Attempt struct {
 	work               Work
 	slot               Slot // points to ownSlot, unless the work has provided another slot
 	ownSlot            flow.Slot
+	candidate          brake.Candidate // a field, to save an allocation
 	holdsDuplicateLock bool
 }
 
@@ -134,7 +135,7 @@ func (a *Attempt) acquireLockAndSlot() error {
 // AcquireSlot waits for a worker slot that belongs to this attempt alone.
 func (a *Attempt) AcquireSlot(waitingSince time.Time) (Slot, error) {
 	var err error
-	a.ownSlot, err = a.deliverer.Limiter.Acquire(a.DrainCtx, waitingSince)
+	a.ownSlot, err = a.deliverer.Limiter.Acquire(a.asCandidate(), waitingSince)
 	return &a.ownSlot, err
 }
 

@@ -11,6 +11,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/request/brake"
 	"rabbitonce/proxy/pipeline/internal/message"
 )
 
@@ -36,6 +37,7 @@ const (
 //   - for a later retry, which here would use up the prefetch and run into the broker's consumer timeout;
 //   - for an earlier retry too, if waiting messages fill half of the prefetch, its memory is wanted or it could expire;
 //   - while the brake or the budget for refusals holds it, or when the brake has kept it from a slot for too long;
+//   - when the brake passes over it;
 //   - when the broker refuses its dead letter.
 //
 // After the TTL, the broker dead-letters the copy back to the source queue. The due time is in the record, so a message
@@ -183,16 +185,22 @@ func (w *Waits) waitHere(drainCtx context.Context, m *message.Message, delay tim
 }
 
 // AfterSlotError returns what follows when the wait for a worker slot has failed with err. A message that the brake has
-// held too long moves to a wait queue if it can, before the broker's consumer timeout takes it back.
+// held too long moves to a wait queue if it can, before the broker's consumer timeout takes it back. So does one that
+// the brake passes over.
 func (w *Waits) AfterSlotError(drainCtx context.Context, m *message.Message, err error) message.Next {
-	if errors.Is(err, flow.ErrHeldBack) { // the brake came on or the service went down: wait for a new slot
+	var step time.Duration
+	switch {
+	case errors.Is(err, flow.ErrHeldBack): // the brake came on or the service went down: wait for a new slot
 		return message.Again()
-	}
-	if !errors.Is(err, flow.ErrHeldTooLong) { // the wait was interrupted
+	case errors.Is(err, flow.ErrHeldTooLong):
+		step = config.ReturnStep
+	case errors.Is(err, brake.ErrPassedOver):
+		step = w.ShortestStep()
+	default: // the wait was interrupted
 		return message.Requeue()
 	}
 
-	moved := w.TryMove(drainCtx, m, config.ReturnStep)
+	moved := w.TryMove(drainCtx, m, step)
 	if moved {
 		return message.Ack(message.Moved)
 	}

@@ -58,7 +58,7 @@ func TestAMessageThatTheBrakeHoldsTooLongMovesToAWaitQueue(t *testing.T) {
 			}
 			w.Handle(world.Always(world.Reply{Status: 400}))
 			w.Publish(world.IDs("m", 20)...)
-			r := w.Start("first", "PREFETCH=20")
+			r := w.Start("first", "PREFETCH=40") // from a full prefetch, the brake would pass over them earlier
 			w.Until(10 * time.Minute)
 			r.WantMetric(movedToWaitQueues, 0)
 			w.Until(16 * time.Minute)

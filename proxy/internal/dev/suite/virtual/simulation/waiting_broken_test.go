@@ -127,3 +127,27 @@ func TestBrokenQueueWithATTLKeepsHeldRetriesUnacked(t *testing.T) {
 		}
 	})
 }
+
+// Passing over messages must not try more of them, and must lose none.
+func TestBrokenReleaseThatRejectsABacklog(t *testing.T) {
+	for _, replicas := range sample(randomFor(t), 1, 2) {
+		runDay(t, "422 from the start", replicas, world.Options{}, func(d *day) {
+			d.failWith(everyMessage("422"))
+			d.publish("good", 200)
+			d.deploy()
+
+			d.Until(10 * time.Minute)
+			d.wantDeadLettersBelow(9*replicas + 1)
+			d.Until(2 * time.Hour)
+			d.wantDeadLettersBelow(34 * replicas) // one for each pause
+
+			d.failWith(everyMessage(flawless))
+			d.deploy()
+			time.Sleep(2 * time.Minute)
+			_, unsuccessful := d.longestWait()
+			d.WantQueue(world.DeadLetterQueue, unsuccessful, 0)
+			d.Want("requests", len(d.Requests()), 200)
+			d.WantSettled()
+		})
+	}
+}

@@ -149,10 +149,10 @@ func TestWaitingBehindCostlyFailures(t *testing.T) {
 		{bad: 7, flaw: lacksID, arrival: afterSuccess, bound: 15 * time.Second},
 		{bad: 30, flaw: "422", arrival: afterSuccess, bound: 15 * time.Second},
 		{bad: 300, flaw: "422", arrival: afterSuccess, bound: 6 * time.Minute},
-		{bad: 30, flaw: "422", arrival: atStart, bound: 30 * time.Minute},
-		{bad: 30, flaw: breaks, arrival: afterSuccess, bound: 16 * time.Minute},
+		{bad: 30, flaw: "422", arrival: atStart, bound: 4 * time.Minute},
+		{bad: 30, flaw: breaks, arrival: afterSuccess, bound: 4 * time.Minute},
 		{bad: 7, flaw: hangs, arrival: afterSuccess, bound: 125 * time.Second},
-		{bad: 30, flaw: hangs, arrival: afterSuccess, bound: 25 * time.Minute},
+		{bad: 30, flaw: hangs, arrival: afterSuccess, bound: 12 * time.Minute},
 		{bad: 7, flaw: "500", arrival: afterSuccess, settings: byCustomer, bound: 5 * time.Second},
 		{bad: 30, flaw: "422", arrival: afterSuccess, settings: byCustomer, bound: 15 * time.Second},
 	}) {

@@ -1,0 +1,32 @@
+package delivery
+
+import (
+	"rabbitonce/proxy/internal/rabbit/policy"
+	"rabbitonce/proxy/internal/request/brake"
+)
+
+// asCandidate returns the context in which the attempt waits for a worker slot of its own.
+func (a *Attempt) asCandidate() *brake.Candidate {
+	a.candidate = brake.Candidate{
+		Context:   a.DrainCtx,
+		FirstSeen: a.Message.FirstSeen,
+		Tag:       a.Message.DeliveryTag,
+		Delivery:  a,
+	}
+	return &a.candidate
+}
+
+// MayBePassedOver implements [brake.Delivery]. The message would travel as a copy. That loses its position, the broker
+// may drop it from a backlog, and only a claim keeps a second copy from repeating the work.
+func (a *Attempt) MayBePassedOver() bool {
+	d := a.deliverer
+	m := a.Message
+	limits := &d.Guard.Verdict().Source
+
+	keepsPosition := d.Cfg.Ordering.Enabled() || d.Cfg.Forward.Batches() || m.Job.InWorkQueue || m.Job.Following
+	mayBeDropped := m.HasTTL() || limits.MaxLength != policy.NoLimit || limits.MaxBytes != policy.NoLimit
+	return !keepsPosition && !mayBeDropped && requiresID(d.Cfg)
+}
+
+// MarkEntered implements [brake.Delivery].
+func (a *Attempt) MarkEntered() { a.Message.MarkEntered() }
