@@ -12,8 +12,8 @@ import (
 //
 //  1. Implement backend. memory.go is the model: it reads the record, lets decide apply the protocol, and writes the
 //     result.
-//  2. Optionally implement [markerBackend], to detect lost records, and [cleaningBackend], to delete expired records
-//     in the background. Store finds both by type assertion. There are no other optional interfaces.
+//  2. Optionally implement [markerBackend], to detect lost records, [cleaningBackend], to delete expired records
+//     in the background, and [scanningBackend], to list keys. Store finds them by type assertion.
 //  3. Give the store a value of DEDUP_STORE and its settings in config.go, accept them in [Config.Validate], and add
 //     a case to [newBackend] below.
 //  4. Add the store to eachStore in conformance_stores_test.go, which runs the conformance suite on it. Also add a
@@ -63,11 +63,20 @@ type cleaningBackend interface {
 	keepClean(ctx context.Context, report func(error))
 }
 
+// scanningBackend is an optional interface for a backend that can list its keys.
+type scanningBackend interface {
+	// scan calls visit with pages of the keys that begin with keyStart, as [Store.ScanKeys] describes.
+	scan(ctx context.Context, keyStart string, visit func(keys []string) error) error
+}
+
 // The backends that implement the optional interfaces.
 var (
 	_ markerBackend   = (*redisBackend)(nil)
 	_ markerBackend   = (*sqlBackend)(nil)
 	_ cleaningBackend = (*sqlBackend)(nil)
+	_ scanningBackend = (*redisBackend)(nil)
+	_ scanningBackend = (*memoryBackend)(nil)
+	_ scanningBackend = (*Memory)(nil)
 )
 
 // rawRecord is a key's value as a backend reads it.

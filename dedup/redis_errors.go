@@ -100,6 +100,8 @@ func remedy(errorText string) string {
 
 const remedyPassword = "the server requires a password: set REDIS_PASSWORD"
 
+const remedyScriptPermission = "the user lacks a permission that the script needs: allow it +get +set +del +time"
+
 // redisRemedies lists the known errors. The first match wins.
 var redisRemedies = []struct {
 	code   string // an error code, or another part of the error's text
@@ -144,6 +146,14 @@ var redisRemedies = []struct {
 		remedy: "the user lacks a permission: allow it +evalsha +eval +get +set +del +time +ping, " +
 			"with DEDUP_WAIT_REPLICAS +wait, in a cluster +cluster|slots +asking, " +
 			"on the keys that begin with DEDUP_PREFIX",
+	},
+	{
+		code:   "The user executing the script", // up to Redis 7.0
+		remedy: remedyScriptPermission,
+	},
+	{
+		code:   "ACL failure in script:",
+		remedy: remedyScriptPermission,
 	},
 	{
 		code: "READONLY",

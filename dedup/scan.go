@@ -1,0 +1,67 @@
+package dedup
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"rabbitonce/dedup/id"
+)
+
+// scanPageSize is about how many keys a scan examines in one step.
+const scanPageSize = 1000
+
+// ErrCannotScan means that a store cannot list its keys. A table holds only their hashes.
+var ErrCannotScan = errors.New("this kind of store cannot list its records")
+
+// ScanKeys calls visit with the keys of one consumer's records, a page at a time, until visit fails. The calls do not
+// overlap, and may use the store. A key can appear twice, and one that is created meanwhile can be missing.
+// The Redis user needs +scan.
+func (s *Store) ScanKeys(ctx context.Context, prefix, consumer string, visit func(keys []string) error) error {
+	scanner, ok := s.backend.(scanningBackend)
+	if !ok {
+		return ErrCannotScan
+	}
+
+	isOtherKey := func(key string) bool {
+		_, isRecord := id.InKey(key, prefix, consumer)
+		return !isRecord
+	}
+
+	return scanner.scan(ctx, id.ConsumerBase(prefix, consumer), func(keys []string) error {
+		return visit(slices.DeleteFunc(keys, isOtherKey))
+	})
+}
+
+// Now reads the store's clock. Of a cluster's clocks it returns the slowest, so no later success has an earlier time.
+func (s *Store) Now(ctx context.Context) (time.Time, error) {
+	const action = "read the store's clock"
+
+	if backend, isRedis := s.backend.(*redisBackend); isRedis {
+		now, err := backend.slowestClock(ctx)
+		return now, wrap(action, err)
+	}
+
+	raw, err := s.backend.read(ctx, "") // any key will do
+	return time.UnixMilli(raw.now), wrap(action, err)
+}
+
+// ForgetAll is [Store.Forget] for many records, in shared round trips. After an error, it may have deleted more than it
+// has counted.
+func (s *Store) ForgetAll(ctx context.Context, snapshots []Sighting) (forgotten int, err error) {
+	ops := make([]operation, len(snapshots))
+	for i, snapshot := range snapshots {
+		ops[i] = operation{kind: opForget, key: snapshot.Key, expected: snapshot.value, waitForReplicas: true}
+	}
+
+	replies, errs := s.batcher.doAll(ctx, ops)
+	for i, result := range replies {
+		errs[i] = s.countAndWrap(&ops[i], errs[i])
+		if errs[i] == nil && result.code == codeApplied {
+			forgotten++
+		}
+	}
+
+	return forgotten, firstError(errs)
+}
