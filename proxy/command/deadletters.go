@@ -173,7 +173,7 @@ func (c *deadLetterCall) printProgress(progress deadletters.Progress) {
 }
 
 // printNote prints one line to standard error, with control characters escaped.
-func (c *deadLetterCall) printNote(text string) {
+func (c *invocation) printNote(text string) {
 	_, _ = fmt.Fprintln(c.stderr, answer.Escape(c.pasteable(text)))
 }
 

@@ -123,11 +123,16 @@ func (b *bulkAction) resultText(result deadletters.Result) string {
 
 // confirm asks a question on the terminal, and returns an error unless the operator answers yes.
 func (c *deadLetterCall) confirm(ctx context.Context, question string) error {
+	return c.confirmFrom(ctx, c.host.Stdin(), question)
+}
+
+// confirmFrom asks a question, and returns an error unless the next line of keyboard says yes.
+func (c *invocation) confirmFrom(ctx context.Context, keyboard io.Reader, question string) error {
 	ctx, stop := c.untilSignal(ctx)
 	defer stop()
 
 	_, _ = fmt.Fprint(c.stderr, question, " [y/N] ")
-	line, err := readLine(ctx, c.host.Stdin())
+	line, err := readLine(ctx, keyboard)
 	reply := strings.ToLower(strings.TrimSpace(line))
 
 	switch {

@@ -6,28 +6,43 @@ import (
 	"flag"
 	"fmt"
 
+	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
 )
 
 func forgetCommand() Command {
 	return Command{
 		Name:      "forget",
-		Arguments: "QUEUE ID",
-		Short:     "delete the record of an ID, so that its message counts as new",
+		Arguments: "QUEUE [ID]",
+		Short:     "delete records, so that their messages count as new",
 		Long: `Lets a dead-lettered or delayed message be processed at once, and resets its attempts and unknown outcomes. Moves no message.
 Needs --force if a request may be in flight, and --done if the message has succeeded.
 If a replica changes the record meanwhile, the record is checked again before it is deleted.
-Exit code 0 if the record was deleted; 1 if there is none or the deletion was refused; 2 for invalid arguments or configuration.`,
+
+Without ID, it prepares a replay: --done with --since, --until or --ids deletes the selected successes of the queue, and no other
+records. It asks first on a terminal, and is safe to interrupt. Without --ids, it needs Redis and the permission +scan.
+
+Exit code 0 if a record was deleted, and after a dry run; 1 if there is none or the deletion was refused; 2 for invalid arguments or configuration.`,
 		setup: func(flags *flag.FlagSet) action {
 			var options inspect.ForgetOptions
-			source := flags.String("source", "", sourceUsage)
+			var many forgetMany
+			many.declare(flags)
+			flags.StringVar(&many.source, "source", "", sourceUsage)
 			flags.BoolVar(&options.Force, "force", false,
 				"forget even if a request may be in flight: the message may be processed twice at once")
 			flags.BoolVar(&options.Done, "done", false,
 				"forget a message that has succeeded: a duplicate is processed a second time")
 
 			return func(ctx context.Context, c *invocation) error {
-				return withQuery(c, *source, func(query *inspect.Query, store recordStore) error {
+				hasID := len(c.args) == 2
+				if !hasID {
+					return many.run(ctx, c, options)
+				}
+				if many.hasSelection() || many.column != "" || many.dryRun {
+					return answer.Usagef("--since, --until, --ids, --column and --dry-run are for a selection: leave out the ID")
+				}
+
+				return withQuery(c, many.source, func(query *inspect.Query, store recordStore) error {
 					return forget(ctx, c, query, store, options)
 				})
 			}

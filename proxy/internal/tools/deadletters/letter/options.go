@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"rabbitonce/proxy/internal/base/moment"
 	"rabbitonce/proxy/republish"
 )
 
@@ -74,7 +75,7 @@ func setText(condition *string, text string) error {
 
 // setTime sets bound, which is s.Since or s.Until. It fails if no time lies between the two.
 func (s *Selector) setTime(bound *time.Time, text string) error {
-	parsed, err := parseTime(text)
+	parsed, err := moment.Parse(text, time.Now())
 	if err != nil {
 		return err
 	}
@@ -184,31 +185,4 @@ func JoinList(entries []string) string {
 		escaped[i] = strings.ReplaceAll(entry, ",", `\,`)
 	}
 	return strings.Join(escaped, ",")
-}
-
-// parseTime parses a time, a date, or an age such as 90m or 7d, which is counted back from now.
-func parseTime(text string) (time.Time, error) {
-	layouts := []string{time.RFC3339, time.DateOnly, time.DateTime, time.DateTime + " UTC", "2006-01-02 15:04"}
-	for _, layout := range layouts {
-		parsed, err := time.Parse(layout, text)
-		if err == nil && parsed.Year() >= 1970 {
-			return parsed, nil
-		}
-	}
-
-	age, err := time.ParseDuration(text)
-	if err == nil && age >= 0 {
-		return time.Now().Add(-age), nil
-	}
-
-	// time.ParseDuration has no unit for days.
-	const dayBits = 14 // limits the age to about 45 years, so that the duration cannot overflow
-	digits, hasDaySuffix := strings.CutSuffix(text, "d")
-	days, err := strconv.ParseUint(digits, 10, dayBits)
-	if err == nil && hasDaySuffix {
-		return time.Now().Add(-time.Duration(days) * 24 * time.Hour), nil
-	}
-
-	return time.Time{}, fmt.Errorf(
-		"%q is not a time: use 2026-03-01T09:00:00Z, 2026-03-01, or an age such as 90m or 7d", text)
 }

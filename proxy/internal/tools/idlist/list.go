@@ -1,0 +1,113 @@
+// Package idlist reads message IDs from a text file: one a line, or one column of a table as a spreadsheet or a database
+// saves it. A wrong ID can repeat work, so a file that has more than one reading is refused.
+package idlist
+
+import (
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+)
+
+// roundedNumber matches what a spreadsheet makes of a long number, such as 1.23457E+17.
+var roundedNumber = regexp.MustCompile(`^\d([.,]\d+)?E\+\d\d$`)
+
+// List is a valid list of IDs. It keeps none of them in memory.
+type List struct {
+	Count     int // of IDs, with repeats
+	FirstLine int // the line of the first ID
+	WithoutID int // rows that have other cells, but no ID
+
+	file   *io.SectionReader
+	layout layout
+}
+
+// Open checks a whole file. column is the heading or the number of the IDs' column, or "" to find it.
+func Open(file *io.SectionReader, column string) (*List, error) {
+	layout, err := findLayout(file, column)
+	if err != nil {
+		return nil, err
+	}
+
+	list := &List{file: file, layout: layout}
+	if err := list.eachRow(list.countRow); err != nil {
+		return nil, err
+	}
+	if list.Count == 0 {
+		return nil, errors.New("the list has no IDs")
+	}
+	return list, nil
+}
+
+func (l *List) countRow(line int, id string) error {
+	if id == "" {
+		l.WithoutID++
+		return nil
+	}
+
+	if l.Count == 0 {
+		l.FirstLine = line
+	}
+	l.Count++
+	return nil
+}
+
+// Each calls visit for each ID, until it fails.
+func (l *List) Each(visit func(id string) error) error {
+	return l.eachRow(func(_ int, id string) error {
+		if id == "" {
+			return nil
+		}
+		return visit(id)
+	})
+}
+
+// eachRow visits the rows below the heading, except empty ones.
+func (l *List) eachRow(visit func(line int, id string) error) error {
+	rows := newRowReader(decode(l.file), l.layout.delimiter)
+	for {
+		cells, line, err := readRow(rows)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if invalid, ok := errors.AsType[*csv.ParseError](err); ok {
+			return fmt.Errorf("line %d: %w: put a cell with quotes into quotes, and double those inside", invalid.StartLine, invalid.Err)
+		}
+		if err != nil {
+			return err
+		}
+
+		if line <= l.layout.linesAbove || len(filled(cells)) == 0 {
+			continue
+		}
+
+		id, err := l.layout.pick(cells)
+		if err == nil {
+			err = checkID(id)
+		}
+		if err != nil {
+			return fmt.Errorf("line %d: %w", line, err)
+		}
+
+		if err := visit(line, id); err != nil {
+			return err
+		}
+	}
+}
+
+// checkID fails for an ID that was damaged on its way into the file.
+func checkID(id string) error {
+	switch {
+	case strings.ContainsRune(id, utf8.RuneError) || strings.ContainsRune(id, 0):
+		return errors.New("the text is not UTF-8 or UTF-16: save the file as CSV UTF-8")
+	case strings.Contains(id, "\n"):
+		return errors.New("the ID has a line break: put each ID into a row of its own")
+	case roundedNumber.MatchString(id):
+		return fmt.Errorf("a spreadsheet has rounded the ID to %s: import the IDs into a column of the type text", id)
+	default:
+		return nil
+	}
+}
