@@ -36,6 +36,7 @@ func editAction() Command {
 type editOptions struct {
 	file       string
 	keepBody   bool
+	each       bool
 	yes        bool
 	backupPath string
 	noBackup   bool
@@ -46,6 +47,7 @@ func setupEditAction(flags *flag.FlagSet) action {
 	flags.StringVar(&options.file, "file", "", "take the new body from this `FILE`, - for standard input")
 	flags.BoolVar(&options.keepBody, "keep-body", false,
 		"change nothing but the ID of a conflict or a message without one")
+	flags.BoolVar(&options.each, "each", false, "with --keep-body: give a new ID to each selected dead letter")
 	flags.BoolVar(&options.yes, "yes", false, "do not ask")
 	flags.StringVar(&options.backupPath, "backup", "",
 		"save the original in this new `FILE`, or send nothing (default QUEUE-edited-TIME.jsonl, if possible)")
@@ -61,6 +63,10 @@ func (o *editOptions) run(ctx context.Context, c *deadLetterCall) error {
 	}
 	if o.noBackup && o.backupPath != "" {
 		return answer.Usagef("give either --backup or --no-backup")
+	}
+
+	if o.each {
+		return o.runForEach(ctx, c)
 	}
 
 	detail, err := c.selectOne(ctx)

@@ -23,7 +23,8 @@ func (f Failure) hint(setup hint.Setup) string {
 	case f.Reason == dedup.ReasonMissingID:
 		return "messages have no ID where DEDUP_ID_FROM looks: " + MissingIDRemedy
 	case f.Reason == dedup.ReasonConflict:
-		return "messages with the same ID have different bodies: DEDUP_ID_FROM names a field that is not unique"
+		return "messages with the same ID have different bodies: DEDUP_ID_FROM names a field that is not unique, " +
+			"or a publisher reuses its IDs after a restore (see docs/3-run/replays.md)"
 
 	case f.OfJob && f.wasCutOff():
 		return "accepted jobs fall silent: " +

@@ -103,11 +103,7 @@ type editRun struct {
 // input does not end the pass: it is saved in inputErr, and the dead letter stays.
 func (r *editRun) decide(ctx context.Context, dead republish.DeadLetter) (reader.Step, error) {
 	if r.replaced != nil { // dead has the same name as the dead letter that was just replaced
-		if letter.HasAmbiguousName(dead) {
-			return reader.Keep(), refusef("one was sent, but another has the same name and no ID, " +
-				"and may be a different message. Retry or discard it")
-		}
-		return reader.Remove(), nil
+		return afterNamesakeWasSent(dead)
 	}
 
 	stored := r.records.lookUp(ctx, dead)
@@ -137,6 +133,15 @@ func (r *editRun) decide(ctx context.Context, dead republish.DeadLetter) (reader
 	r.replaced = &dead
 	r.sentID = idOf(republish.Envelope(corrected.message))
 	return reader.PutBack(dead.Replaced(corrected.message)), nil
+}
+
+// afterNamesakeWasSent removes a dead letter if it is certainly a copy of the one that an edit has sent.
+func afterNamesakeWasSent(dead republish.DeadLetter) (reader.Step, error) {
+	if letter.HasAmbiguousName(dead) {
+		return reader.Keep(), refusef("one was sent, but another has the same name and no ID, " +
+			"and may be a different message. Retry or discard it")
+	}
+	return reader.Remove(), nil
 }
 
 // saveOriginal writes the backup, if the operator wants one. A failure is an error only if the backup is required.
