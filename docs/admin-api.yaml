@@ -415,6 +415,13 @@ components:
         brake: {$ref: '#/components/schemas/Brake', description: "only while the brake is on, and has something to hold"}
         forwarded_without_id: {$ref: '#/components/schemas/WithoutID', description: "only once a message was forwarded without an ID"}
         shared_ids: {$ref: '#/components/schemas/SharedIDs', description: "only once different messages had the same ID"}
+        duplicate_run:
+          description: "only for 15 minutes after many duplicates in a row, see docs/3-run/replays.md"
+          type: object
+          required: [length, last]
+          properties:
+            length: {type: integer}
+            last: {type: string, format: date-time}
         unlisted_2xx: {$ref: '#/components/schemas/Unlisted', description: "only for 15 minutes after such an answer"}
         slow_store: {$ref: '#/components/schemas/SlowStore', description: "only while the store limits the queue's speed"}
         goes_on_without_store: {type: boolean, description: "present if the queue continues while the store is down (DEDUP_ON_STORE_DOWN=forward, DEDUP_MODE=observe)"}

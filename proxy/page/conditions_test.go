@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/request/duplicaterun"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/request/sharedid"
 	"rabbitonce/proxy/internal/request/symptom"
@@ -191,6 +192,12 @@ func TestConditions(t *testing.T) {
 			[]string{"messages share an ID", "type+message-id", "conflict-sent", "7 with only another routing key or type"},
 		},
 		"shared ID, long ago": {func(s snapshot) { s.SharedIDs = &sharedid.Report{Last: *ago(25 * time.Hour)} }, "", consumed, nil},
+
+		"a run of duplicates": {
+			func(s snapshot) { s.DuplicateRun = &duplicaterun.Report{Length: 500, Last: *ago(time.Minute)} },
+			"duplicates", consumed,
+			[]string{"skipped as duplicates", "rabbitonce forget orders", "500 in a row"},
+		},
 
 		"dead letters": {dead("orders.dead", nil), "dead-letters", consumed, []string{"dead-lettered", "rabbitonce dead-letters orders", "unknown-outcome"}},
 		"letters wait": {waiting(23), "dead-letters", consumed, []string{"Dead letters are waiting", "23 in orders.dead", "rabbitonce console", "<b>23</b> dead"}},

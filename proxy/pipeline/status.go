@@ -61,6 +61,7 @@ func (q *Queue) Status() status.Queue {
 	s.Symptoms = q.symptoms.Report()
 	s.InWaitQueues = q.symptoms.InWaitQueues()
 	s.SharedIDs = q.source.Telemetry.SharedIDs()
+	s.DuplicateRun = q.source.Telemetry.DuplicateRun.Report()
 	s.WithoutID = q.source.Telemetry.WithoutID()
 	s.Retrying, s.Unclaimable = q.source.Telemetry.Failures.Due(time.Now())
 	s.SlowStore = q.deliverer.Records.SlowStore.Status()

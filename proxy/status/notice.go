@@ -100,6 +100,7 @@ func Conditions() []Condition {
 		{"failing", SeverityWarning, mostRequestsFail},
 		{"late", SeverityWarning, workIsLate},
 		{"shared-id", SeverityWarning, sharedIDs},
+		{"duplicates", SeverityWarning, onlyDuplicates},
 		{ConditionDeadLetters, SeverityWarning, deadLetters},
 		{"missing-id", SeverityWarning, missingIDObserved},
 		{ConditionMissingIDChosen, SeverityInfo, missingIDChosen},

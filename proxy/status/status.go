@@ -5,6 +5,7 @@ import (
 
 	"rabbitonce/dedup/advice"
 	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/request/duplicaterun"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/request/sharedid"
 	"rabbitonce/proxy/internal/request/symptom"
@@ -84,6 +85,8 @@ type Queue struct {
 
 	WithoutID *WithoutID       `json:"forwarded_without_id,omitempty"` // nil until a message is forwarded without an ID
 	SharedIDs *sharedid.Report `json:"shared_ids,omitempty"`           // nil until different messages have the same ID
+
+	DuplicateRun *duplicaterun.Report `json:"duplicate_run,omitempty"` // nil unless there was one recently
 
 	Counts  map[string]uint64  `json:"counts"`                 // by Tally, since the start
 	Rates   map[string]float64 `json:"rates"`                  // by Tally, per second over the last minute

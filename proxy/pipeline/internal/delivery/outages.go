@@ -87,6 +87,8 @@ func (s *Sender) afterNotAdmitted(err error) message.Next {
 	m := a.Message
 
 	switch {
+	case errors.Is(err, errCallExpired):
+		return message.Requeue()
 	case errors.Is(err, errRetryHeld):
 		return message.Hold()
 	case errors.Is(err, errBudgetSpent):

@@ -27,9 +27,12 @@ type Sender struct {
 	answer *forward.Answer // of a success whose message has a caller
 }
 
-// admit fails if the brake, the budget for refusals, other repeats or an outage forbid a POST now. The record already
-// counts this attempt.
+// admit fails if the brake, the budget for refusals, other repeats or an outage forbid a POST now, or if it comes too
+// late for its caller. The record already counts this attempt.
 func (s *Sender) admit(record dedup.Record, age time.Duration, r rules) error {
+	if err := s.checkExpiredCall(); err != nil {
+		return err
+	}
 	if err := s.checkHeld(record, age); err != nil {
 		return err
 	}

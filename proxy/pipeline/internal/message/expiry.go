@@ -1,6 +1,7 @@
 package message
 
 import (
+	"strconv"
 	"time"
 
 	"rabbitonce/proxy/broker"
@@ -36,6 +37,18 @@ func (m *Message) MarkBegun() {
 
 // ExpiresInACrash reports whether begun work would be lost to the message's own expiration if this process died now.
 func (m *Message) ExpiresInACrash() bool { return m.Expiry == ExpiryBegun && m.Expiration != "" }
+
+// IsExpiredCall reports whether the first delivery of a message with reply_to has waited here, unbegun, for longer than
+// its expiration. A redelivery does not count: its work may have begun elsewhere, and a requeue could repeat for ever.
+func (m *Message) IsExpiredCall() bool {
+	if m.ReplyTo == "" || m.Expiry != ExpiryAllowed || m.SeenBefore {
+		return false
+	}
+
+	// An expiration of 0 is no time limit. It asks for a consumer that takes the message at once, as this one has.
+	milliseconds, err := strconv.ParseInt(m.Expiration, 10, 64)
+	return err == nil && milliseconds > 0 && time.Since(m.Received).Milliseconds() > milliseconds
+}
 
 // HasTTL reports whether the message, or the original of which it is a copy, can expire.
 func (m *Message) HasTTL() bool { return m.Expiry != ExpiryNone || m.Expiration != "" }

@@ -20,6 +20,7 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/base/logthrottle"
 	"rabbitonce/proxy/internal/base/warning"
+	"rabbitonce/proxy/internal/request/duplicaterun"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/pipeline/internal/message"
@@ -30,7 +31,8 @@ const rebusDeferrals = "rbs2-defer-count"
 
 // Telemetry writes the logs, metrics and spans of one queue's messages. It is safe for concurrent use.
 type Telemetry struct {
-	Failures Failures
+	Failures     Failures
+	DuplicateRun duplicaterun.Watch
 
 	cfg           *config.Queue
 	log           *slog.Logger
@@ -42,6 +44,7 @@ type Telemetry struct {
 	nextAttempt   func(due time.Time) time.Time
 	retryLog      logthrottle.Throttle
 	lostRecordLog logthrottle.Throttle
+	expiredLog    logthrottle.Throttle
 	missingIDs    missingIDs
 	sharedIDs     sharedIDs
 
@@ -138,6 +141,7 @@ func (t *Telemetry) WarnOfPlaceholder(setting, value string) {
 func (t *Telemetry) Settled(m *message.Message, outcome message.Outcome) {
 	t.metrics.deliveries[outcome].Inc()
 	t.release(m, outcome)
+	t.watchDuplicates(m, outcome)
 
 	if outcome == message.Done {
 		t.metrics.endToEnd.Observe(time.Since(m.Received).Seconds())
@@ -246,6 +250,20 @@ func (t *Telemetry) RecordLost(m *message.Message) {
 		"id", m.LogID(),
 		"hint", "if the queue has moved to another vhost or name, set DEDUP_CONSUMER to the old {vhost}/{queue}, "+
 			"and keep the store and DEDUP_PREFIX: see docs/4-options/moving.md. Otherwise the store has lost the record")
+}
+
+// CallExpired logs that a call is not sent, because it has expired. It logs at most one line in ten seconds.
+func (t *Telemetry) CallExpired(m *message.Message) {
+	suppressed, mayLog := t.expiredLog.Admit()
+	if !mayLog {
+		return
+	}
+
+	t.log.Warn("a call waited for longer than its expiration: requeueing it for the broker to expire",
+		"id", m.LogID(),
+		"expiration", m.Expiration,
+		"others_since_last_line", suppressed,
+		"hint", "if calls arrive faster than the service answers, raise FORWARD_CONCURRENCY or add replicas")
 }
 
 // Retrying logs that an attempt will be repeated after delay. It logs at most one line in ten seconds.

@@ -1,0 +1,69 @@
+// Package duplicaterun notices when a queue gets nothing but duplicates. That is how a replay looks whose records were not
+// deleted first: every message is acknowledged, and none is sent.
+package duplicaterun
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// MinLength is the number of duplicates in a row that make a run.
+	MinLength = 100
+	// shownFor is how long a run is reported after its last duplicate. A replay can be over in a second.
+	shownFor = 15 * time.Minute
+)
+
+// Remedy says what to do about a run. QUEUE stands for the queue's name.
+const Remedy = "If a publisher has only resent them, do nothing. If their work is to be done again, as after a restore, " +
+	"read docs/3-run/replays.md first. Then run rabbitonce forget QUEUE --done --since TIME and publish them once more."
+
+// Report describes the latest run.
+type Report struct {
+	Length int64     `json:"length"`
+	Last   time.Time `json:"last"`
+}
+
+// Watch follows the deliveries of one queue. The zero value is ready, and safe for concurrent use.
+type Watch struct {
+	inARow atomic.Int64
+
+	mu     sync.Mutex
+	latest Report
+}
+
+// NoteSuccess ends the current run. Its report stays.
+func (w *Watch) NoteSuccess() { w.inARow.Store(0) }
+
+// NoteDuplicate counts a skipped message, and reports whether that begins a report.
+func (w *Watch) NoteDuplicate() (begins bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	wasReported := w.isReportedLocked()
+	if !wasReported && w.inARow.Load() >= MinLength { // one late duplicate must not revive a report that has ended
+		w.inARow.Store(0)
+	}
+
+	length := w.inARow.Add(1)
+	if length < MinLength {
+		return false
+	}
+
+	w.latest = Report{Length: length, Last: time.Now()}
+	return !wasReported
+}
+
+// Report returns the latest run, or nil if there is no recent one.
+func (w *Watch) Report() *Report {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	if !w.isReportedLocked() {
+		return nil
+	}
+	return new(w.latest)
+}
+
+func (w *Watch) isReportedLocked() bool { return time.Since(w.latest.Last) < shownFor }
