@@ -24,7 +24,10 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
-var recordCount = flag.Int("store.records", 6000, "the number of records of which TestForgetOfATenth deletes a tenth")
+// fewRecords fill several pages of a scan, and a tenth of them more than one page of a list.
+const fewRecords = 6000
+
+var recordCount = flag.Int("store.records", fewRecords, "the number of records of which TestForgetOfATenth deletes a tenth")
 
 // recordSuccesses writes the records of the IDs CLASS-0, CLASS-1 and so on. It returns a time that separates them from
 // later records.
@@ -51,7 +54,8 @@ func recordSuccesses(d *fixture.Deployment, settings fixture.Env, class string, 
 	return moment.Format(time.Now().Truncate(time.Millisecond))
 }
 
-// forgetMeasured runs forget, logs its cost, and returns its output.
+// forgetMeasured runs forget, logs its cost, and returns its output. The memory is an upper bound, because Linux counts
+// the parent's until exec.
 func forgetMeasured(d *fixture.Deployment, settings fixture.Env, options ...string) string {
 	d.Helper()
 	forget := d.Process(d.Settings(settings), fixture.Shared.Binary.Path, append([]string{"forget", d.Queue, "--done"}, options...)...)
@@ -84,6 +88,10 @@ func TestForgetOfATenth(t *testing.T) {
 	deleted := fmt.Sprintf(`"deleted": %d,`, lost)
 
 	fill := func(d *fixture.Deployment, settings fixture.Env) (options []string) {
+		if *recordCount > fewRecords {
+			d.Ctx = d.Context() // writing them can outlast the usual time limit
+		}
+
 		since := recordSuccesses(d, settings, "saved", *recordCount-lost)
 		until := recordSuccesses(d, settings, "lost", lost)
 		recordSuccesses(d, settings, "later", 1)
