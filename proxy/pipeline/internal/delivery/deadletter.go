@@ -58,6 +58,8 @@ func (r *Recorder) newDeadLetter(reason dedup.Reason, result *forward.Result) me
 		deadLetter.Status = result.Status
 		deadLetter.Response = result.Response()
 		deadLetter.Problem = answer.ErrText(result.Err)
+	} else {
+		r.attempt.Message.AddLastAnswer(&deadLetter)
 	}
 
 	rejectedBeforeSending := posted && result.Outcome == forward.Reject && result.Status == 0
@@ -72,7 +74,7 @@ func (r *Recorder) newDeadLetter(reason dedup.Reason, result *forward.Result) me
 // earlier request has done the work after all.
 //
 // If the resolver cannot tell yet, only the record is marked dead, which rules out another POST. A later attempt
-// publishes the dead letter (see republishUnlessDone), which then lacks the service's answer.
+// publishes the dead letter (see republishUnlessDone).
 func (r *Recorder) deadLetterUnlessDone(reason dedup.Reason, result forward.Result) message.Next {
 	a := r.attempt
 	d := a.deliverer
@@ -116,14 +118,17 @@ func (r *Recorder) republishUnlessDone(dead FinalRecord) message.Next {
 	if !dead.FromOwnJob { // the delivery that started the job is no duplicate
 		d.Telemetry.CountDuplicate(telemetry.DuplicateDead)
 	}
-	return d.DeadLetters.Publish(a.DrainCtx, a.Message, message.DeadLetter{
+
+	deadLetter := message.DeadLetter{
 		Reason:     dead.Record.Reason,
 		DeadID:     dead.Record.DeadID,
 		Attempts:   dead.Record.Attempts,
 		FirstSeen:  dead.Record.FirstClaimed,
 		KeepRecord: dead.Record.EverUnknown,
 		Response:   dead.Report,
-	})
+	}
+	a.Message.AddLastAnswer(&deadLetter)
+	return d.DeadLetters.Publish(a.DrainCtx, a.Message, deadLetter)
 }
 
 // replaceDeadWithDone records a success for a dead record whose work the resolver has found done. If the write fails,

@@ -79,7 +79,8 @@ type Message struct {
 	// OwnWait names the latest wait if `retry-now` may shorten it, and the record does not show that.
 	OwnWait dedup.WaitID
 
-	onEntered func() // nil after MarkEntered
+	lastAnswer *lastAnswer // nil until RememberAnswer
+	onEntered  func()      // nil after MarkEntered
 }
 
 // Job is a message's state in long work. It stays zero without FORWARD_WORK_MAX.
@@ -123,6 +124,7 @@ func New(arrival *Arrival, queue *config.Queue) *Message {
 		m.Lookups = earlier.Lookups
 		m.DeferredAttempt = earlier.DeferredAttempt
 		m.OwnWait = earlier.OwnWait
+		m.lastAnswer = earlier.lastAnswer
 	}
 	return m
 }

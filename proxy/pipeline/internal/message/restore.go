@@ -53,6 +53,7 @@ func (m *Message) WaitingCopy() broker.Publishing {
 	}
 
 	ownwait.Mark(msg.Headers, m.OwnWait)
+	m.writeLastAnswer(msg.Headers)
 
 	if m.Progress.IsTracked() {
 		msg.Headers[progressHeader] = m.Progress.Encode(m.FirstSeen)
@@ -88,6 +89,7 @@ func (m *Message) takeStateHeaders(queue *config.Queue) {
 	delete(m.Headers, inDoubtHeader)
 
 	m.OwnWait = ownwait.Take(m.Headers)
+	m.takeLastAnswer()
 
 	if text, ok := m.Headers[progressHeader].(string); ok {
 		m.Progress = symptom.DecodeProgress(text, m.FirstSeen)

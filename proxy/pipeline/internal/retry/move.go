@@ -158,7 +158,10 @@ func (mv *Mover) Move(ctx context.Context, m *message.Message, step time.Duratio
 		return err
 	}
 	if !republish.FitsWaitQueue(msg, destination.Queue, frameSize) {
-		return publish.ErrTooLarge // no header may be dropped, because the next attempt needs them all
+		delete(msg.Headers, message.LastAnswerHeader)
+	}
+	if !republish.FitsWaitQueue(msg, destination.Queue, frameSize) {
+		return publish.ErrTooLarge // no other header may be dropped, because the next attempt needs them all
 	}
 
 	err = mv.publisher.Publish(ctx, destination, msg)

@@ -236,7 +236,19 @@ func (t *Telemetry) DeadLettered(m *message.Message, dead message.DeadLetter, de
 		"attempts", dead.Attempts,
 		"status", dead.Status,
 		"error", dead.Problem,
+		t.responseField(dead),
 		"dead_letter_queue", deadLetterQueue)
+}
+
+// responseField returns the first line of a dead letter's response, or an empty field, which the log omits. A body can
+// quote the message. It is logged only with the settings for an application that cannot be made to log the cause itself.
+func (t *Telemetry) responseField(dead message.DeadLetter) slog.Attr {
+	isRedirect := dead.Status/100 == 3 // the line is its Location
+	logsBodies := t.cfg.Forward.Template != nil || t.cfg.Forward.DoneText != ""
+	if len(dead.Response) == 0 || (!isRedirect && !logsBodies) {
+		return slog.Attr{}
+	}
+	return slog.String("response", answer.FirstLine(string(dead.Response)))
 }
 
 // RecordLost logs that a message with an unknown outcome has found no record. It logs at most one line in ten seconds.

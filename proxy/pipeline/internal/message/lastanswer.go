@@ -1,0 +1,72 @@
+package message
+
+import (
+	"encoding/json"
+	"time"
+
+	"rabbitonce/forward"
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/republish"
+)
+
+// LastAnswerHeader carries a message's last answer through a wait queue. No decision depends on it, so it may be dropped.
+const LastAnswerHeader = republish.HeaderPrefix + "parked-answer"
+
+// lastAnswer is how a message's latest request ended. A lookup can put off the dead letter to a later attempt, which
+// makes no request and may run in another replica. Its JSON is a stored format.
+type lastAnswer struct {
+	// MessageFirstSeen exposes a header from before a redrive, which an older replica has left in its dead letter.
+	MessageFirstSeen time.Time `json:"of"`
+
+	Status   int    `json:"status,omitempty"`
+	Problem  string `json:"error,omitempty"`
+	Response []byte `json:"response,omitempty"`
+}
+
+// RememberAnswer keeps the result of a request for AddLastAnswer.
+func (m *Message) RememberAnswer(result forward.Result) {
+	m.lastAnswer = &lastAnswer{
+		MessageFirstSeen: m.FirstSeen,
+		Status:           result.Status,
+		Problem:          republish.Shorten(answer.ErrText(result.Err)),
+		Response:         result.Response(),
+	}
+}
+
+// AddLastAnswer gives the remembered answer, if there is one, to a dead letter that follows no request of its own.
+func (m *Message) AddLastAnswer(deadLetter *DeadLetter) {
+	if m.lastAnswer == nil {
+		return
+	}
+
+	deadLetter.Status = m.lastAnswer.Status
+	deadLetter.Problem = m.lastAnswer.Problem
+	deadLetter.Response = m.lastAnswer.Response
+}
+
+func (m *Message) writeLastAnswer(headers broker.Table) {
+	if m.lastAnswer == nil {
+		return
+	}
+
+	text, err := json.Marshal(m.lastAnswer)
+	if err == nil { // encoding fails only for an out-of-range time, which must come from a forged header
+		headers[LastAnswerHeader] = string(text)
+	}
+}
+
+// takeLastAnswer reads and removes LastAnswerHeader. It ignores an unreadable one.
+func (m *Message) takeLastAnswer() {
+	text, found := m.Headers[LastAnswerHeader].(string)
+	if !found {
+		return
+	}
+	delete(m.Headers, LastAnswerHeader)
+
+	stored := new(lastAnswer)
+	err := json.Unmarshal([]byte(text), stored)
+	if err == nil && stored.MessageFirstSeen.Equal(m.FirstSeen) {
+		m.lastAnswer = stored
+	}
+}
