@@ -1,7 +1,6 @@
 package id
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -16,7 +15,7 @@ type Document struct {
 // ParseDocument accepts JSON in UTF-8, with or without a byte order mark. The result refers to body.
 func ParseDocument(body []byte) (Document, error) {
 	text := trimBOM(body)
-	if !utf8.Valid(text) || !json.Valid(text) {
+	if !utf8.Valid(text) || !isValidJSON(text) {
 		return Document{}, errors.New(explainSyntax(body))
 	}
 	return Document{text: skipSpace(text)}, nil

@@ -74,7 +74,14 @@ func nextItem(rest []byte) []byte {
 	return rest
 }
 
-func skipSpace(text []byte) []byte { return bytes.TrimLeft(text, " \t\r\n") }
+func skipSpace(text []byte) []byte {
+	for len(text) > 0 && isSpace(text[0]) {
+		text = text[1:]
+	}
+	return text
+}
+
+func isSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\r' || c == '\n' }
 
 // valueEnd returns the length of the valid JSON value that text begins with.
 func valueEnd(text []byte) int {
@@ -114,10 +121,13 @@ func containerEnd(text []byte) int {
 // stringEnd returns the length, including the quotes, of the valid JSON string that text begins with.
 func stringEnd(text []byte) int {
 	for i := 1; ; i++ {
-		switch text[i] {
-		case '\\':
-			i++ // skip the escaped character
-		case '"':
+		i += bytes.IndexByte(text[i:], '"')
+
+		backslashes := 0
+		for text[i-1-backslashes] == '\\' {
+			backslashes++
+		}
+		if backslashes%2 == 0 { // they escape each other, and not the quote
 			return i + 1
 		}
 	}

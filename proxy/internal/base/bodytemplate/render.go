@@ -1,6 +1,7 @@
 package bodytemplate
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"strings"
@@ -58,6 +59,8 @@ func (t *Template) appendField(body []byte, s *slot, document id.Document) ([]by
 		return nil, errTooLarge
 	case s.whole:
 		return append(body, value...), nil
+	case t.format == &jsonFormat && value[0] == '"' && !bytes.Contains(value, []byte(`\u`)):
+		return append(body, value[1:len(value)-1]...), nil // it is escaped already, and has no surrogate
 	}
 
 	text, ok := textOf(value)

@@ -48,7 +48,7 @@ func (r *run) launch() (*fleet, error) {
 func (r *run) command() []string {
 	command := []string{r.session.self, string(r.program)}
 	switch r.program {
-	case programRabbitonce, programSingly:
+	case programRabbitonce, programSingly, programRaw:
 		command = []string{r.session.binary}
 	case programPrevious:
 		command = []string{r.session.against}
@@ -70,6 +70,7 @@ func (r *run) environment() map[string]string {
 		env["FORWARD_URL"] = r.php.url()
 	}
 	maps.Copy(env, r.batchSettings())
+	maps.Copy(env, r.templateSettings())
 	maps.Copy(env, r.load.env)
 	return env
 }

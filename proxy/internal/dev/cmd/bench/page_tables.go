@@ -30,6 +30,8 @@ var pageTables = []pageTable{
 		{"concurrency 64, PostgreSQL", "stores", "PostgreSQL", programRabbitonce},
 		{"concurrency 64, PostgreSQL with a million records", "stores", "PostgreSQL, 1,000,000 records", programRabbitonce},
 		{"concurrency 64, MariaDB", "stores", "MariaDB", programRabbitonce},
+		{"concurrency 64, a JSON template", "template", "", programRabbitonce},
+		{"concurrency 64, the same run without the template", "template", "", programRaw},
 		{"batches of 100", "batch-instant", "", programRabbitonce},
 		{"php-fpm that takes 10 ms a request", "batch-php", "", programSingly},
 		{"php-fpm that takes 10 ms a request, batches of 100", "batch-php", "", programRabbitonce},

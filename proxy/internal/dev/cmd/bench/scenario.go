@@ -17,10 +17,11 @@ const (
 	programRabbitonce program = "rabbitonce"
 	programPrevious   program = "previous" // the binary of -against
 	programSingly     program = "singly"   // rabbitonce without the load's batches
+	programRaw        program = "raw"      // rabbitonce without the load's template
 )
 
 func (p program) isRabbitonce() bool {
-	return p == programRabbitonce || p == programPrevious || p == programSingly
+	return p == programRabbitonce || p == programPrevious || p == programSingly || p == programRaw
 }
 
 // load is what a program is given to do.
@@ -45,6 +46,7 @@ type load struct {
 	publishing  bool              // the service publishes instead of consuming
 	replyTo     string            // a caller waits there for each reply; "" without callers
 	batch       int               // FORWARD_BATCH
+	template    string            // FORWARD_BODY
 	php         bool              // the service is php-fpm
 	deadLetters bool              // the messages are dead letters, and a command groups them
 	outbox      bool              // the service publishes through a table
@@ -97,7 +99,8 @@ var (
 
 // allScenarios are those with bounds, and then those that show how cost grows.
 func allScenarios() []scenario {
-	return slices.Concat(boundedScenarios(), publishScenarios(), callScenarios(), batchScenarios(), deadLetterScenarios(), []scenario{outboxScenario()}, storeScenarios(), growthScenarios())
+	return slices.Concat(boundedScenarios(), publishScenarios(), callScenarios(), batchScenarios(), deadLetterScenarios(),
+		[]scenario{outboxScenario(), templateScenario()}, storeScenarios(), growthScenarios())
 }
 
 func boundedScenarios() []scenario {

@@ -1,0 +1,21 @@
+package main
+
+// bodyTemplate reads two fields, escapes nearly all of the message as text, and adds the mark.
+const bodyTemplate = `json:{"title":{json:/messageId},"content":"{json:/pad} <!-- {mark} -->"}`
+
+func templateScenario() scenario {
+	return scenario{
+		name: "template", about: "the standard load with and without a JSON template of two fields and the mark",
+		programs: []program{programRaw, programRabbitonce}, columns: usual,
+		steps:  []step{{load: standard().with(func(l *load) { l.template = bodyTemplate })}},
+		bounds: []bound{atMost(cost, 1.1).over(programRaw), atLeast(speed, 0.9).over(programRaw)},
+	}
+}
+
+// templateSettings leave the binary of -against with raw bodies, because it may have no templates.
+func (r *run) templateSettings() map[string]string {
+	if r.load.template == "" || r.program != programRabbitonce {
+		return nil
+	}
+	return map[string]string{"FORWARD_BODY": r.load.template}
+}
