@@ -65,7 +65,7 @@ secretsAs: env
 # -- Whole ConfigMaps and Secrets as variables, as in a pod.
 envFrom: []
 
-# -- All other settings, by their names in [configuration.md](../../docs/5-reference/configuration.md). Numbers and booleans become strings. Settings that have their own chart value are refused.
+# -- All other settings, by their names in [configuration.md](../../docs/5-reference/configuration.md). Numbers and booleans become strings. Settings that have their own chart value are refused. Put a [template](../../docs/5-reference/templates.md#in-a-chart), `FORWARD_DONE_TEXT` and `FORWARD_LOOKUP_TEXT` in single quotes.
 env: {}
 
 # Certificates from Secrets of the namespace, mounted as files and read again at each new connection. cert-manager's Secrets fit as they are.

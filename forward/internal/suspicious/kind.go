@@ -19,23 +19,24 @@ const (
 	kindCount
 )
 
-const remedyOnly204 = "let the handler answer 204 after its commit, and then set FORWARD_STATUS_DONE=204"
+const remedyProof = "set FORWARD_DONE_TEXT to a text that only a success has, " +
+	"or let the handler answer 204 after its commit, and then set FORWARD_STATUS_DONE=204"
 
 var texts = [kindCount]struct{ name, what, remedy string }{
 	sourceCode: {
 		name:   "source-code",
 		what:   "PHP source code counted as success",
-		remedy: "make the web server run the script; " + remedyOnly204,
+		remedy: "make the web server run the script; " + remedyProof,
 	},
 	fatalError: {
 		name:   "fatal-error",
 		what:   "a fatal error of PHP counted as success",
-		remedy: "look at PHP's log, and send no Delivery-Action: done; " + remedyOnly204,
+		remedy: "look at PHP's log, and send no Delivery-Action: done; " + remedyProof,
 	},
 	doneDespiteError: {
 		name:   "done-despite-error",
 		what:   "Delivery-Action: done turned an error or a redirect into a success",
-		remedy: "remove that header, which survives an exception or a failed commit; " + remedyOnly204,
+		remedy: "remove that header, which survives an exception or a failed commit; " + remedyProof,
 	},
 	unknownAction: {
 		name:   "unknown-action",
@@ -55,7 +56,7 @@ var texts = [kindCount]struct{ name, what, remedy string }{
 	webPage: {
 		name:   "web-page",
 		what:   "a web page counted as success",
-		remedy: "check whether a login, maintenance or start page answers at FORWARD_URL; " + remedyOnly204,
+		remedy: "check whether a login, maintenance or start page answers at FORWARD_URL; " + remedyProof,
 	},
 	loginRedirect: {
 		name:   "login-redirect",
@@ -65,7 +66,7 @@ var texts = [kindCount]struct{ name, what, remedy string }{
 	proxyAnswer: {
 		name:   "proxy-answer",
 		what:   "an empty 200 that seems to be the proxy's own counted as success",
-		remedy: "check the proxy's time limit for request bodies; " + remedyOnly204,
+		remedy: "check the proxy's time limit for request bodies; " + remedyProof,
 	},
 	statusChanged: {
 		name:   "status-changed",

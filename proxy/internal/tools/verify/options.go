@@ -118,7 +118,7 @@ var (
 	// requestSetting matches the variables that shape requests, and addressSetting those of them that lead to a server.
 	requestSetting = regexp.MustCompile(`^(RABBITONCE_)?(QUEUE_\w+_)?` +
 		`(FORWARD_\w+|ORDERING|DEDUP_(MODE|ON_MISSING_ID)(_FILE)?)=`)
-	addressSetting = regexp.MustCompile(`^\w*FORWARD_(URL|LOOKUP_(URL|TEXT)|TABLE\w*|ON_UNKNOWN)(_FILE)?=`)
+	addressSetting = regexp.MustCompile(`^\w*FORWARD_(URL|LOOKUP_URL|TABLE\w*|ON_UNKNOWN)(_FILE)?=`)
 )
 
 // queueSettings returns the settings under which the sidecar would send to url, which is the value of a flag.
@@ -146,6 +146,9 @@ func (o Options) queueSettings(flag, url string) (config.Queue, error) {
 	case queue.Forward.LongWork():
 		return queue, errors.New("verify cannot test long work: if the handler can also finish within the request, " +
 			"unset FORWARD_WORK_MAX for this run")
+	case queue.Forward.LookupText != "":
+		return queue, errors.New("verify cannot test a search: use check --dry-request for that. " +
+			"If the handler also has an inbox, unset FORWARD_LOOKUP_TEXT for this run")
 	case len(problems) > 0:
 		asFlags := strings.NewReplacer("FORWARD_URL", flag, "QUEUES", "--queue")
 		return queue, errors.New(asFlags.Replace(strings.Join(problems, "\n")))

@@ -241,3 +241,17 @@ func TestATraceparentOfBytesContinuesTheTrace(t *testing.T) {
 		})
 	}
 }
+
+func TestASpanHasTheMethodOfItsRequest(t *testing.T) {
+	receiver := newSpanReceiver(t, 0)
+	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		r := w.Start("first", receiver.setting, "FORWARD_METHOD=PUT")
+		w.Publish("a")
+		time.Sleep(3 * time.Second)
+		r.Stop()
+
+		request := shapesOf(receiver.received())[1]
+		w.Want("name", request.Name, "PUT")
+		w.Want("method", request.Attributes["http.request.method"], "PUT")
+	})
+}

@@ -42,6 +42,7 @@ func TestSuspiciousAnswersAreReportedAndChangeNoOutcome(t *testing.T) {
 		"a file from the start":   {before: []world.Reply{ok}, then: with(200, "Etag", `"29cd-5f1a"`, page), kind: "web-page"},
 		"200 instead of 204":      {before: twenty(noContent), then: ok, kind: "status-changed"},
 		"Caddy's own answer":      {before: twenty(viaCaddy), then: fromCaddy, kind: "proxy-answer"},
+		"a redirect to a login":   {settings: "FORWARD_STATUS_DONE=302", then: with(302, "Location", "/wp-login.php", ""), kind: "login-redirect"},
 		"source code":             {then: world.Reply{Body: "\ufeff<?php // Private"}, kind: "source-code"},
 		"a late fatal error":      {then: world.Reply{Body: strings.Repeat("x", 5000) + fatal}, kind: "fatal-error"},
 		"an unknown action":       {then: with(200, "Delivery-Action", "retry", ""), kind: "unknown-action"},
@@ -50,6 +51,8 @@ func TestSuspiciousAnswersAreReportedAndChangeNoOutcome(t *testing.T) {
 		"done with the fail text": {settings: "FORWARD_FAIL_TEXT=Oops", then: with(200, "Delivery-Action", "done", "Oops"), kind: "done-despite-error"},
 
 		"PHP's content type":      {before: twenty(world.Reply{}), then: ok},
+		"a redirect to the work":  {settings: "FORWARD_STATUS_DONE=302", then: with(302, "Location", "/authors/7?from=login", "")},
+		"a page with the text":    {settings: "FORWARD_DONE_TEXT=Saved", then: world.Reply{Body: page + `Saved <input type="password">`}},
 		"always a page":           {before: twenty(webPage), then: webPage},
 		"both statuses":           {before: append([]world.Reply{ok}, twenty(noContent)...), then: ok},
 		"both statuses, listed":   {settings: "FORWARD_STATUS_DONE=200,204", before: twenty(noContent), then: ok},

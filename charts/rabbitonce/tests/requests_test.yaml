@@ -1,0 +1,21 @@
+suite: requests for an application that cannot be changed
+templates: [workload.yaml]
+values: [required-values.yaml]
+capabilities: {majorVersion: 1, minorVersion: 37}
+tests:
+  - it: keep their braces and quotes
+    set:
+      rabbitonce.env:
+        FORWARD_METHOD: PUT
+        FORWARD_BODY: &body 'json:{"post":{"text":"{json:/text} <!-- {mark} -->","id":{id}}}'
+        FORWARD_DONE_TEXT: '#comment-'
+        FORWARD_LOOKUP_TEXT: '{mark}'
+    asserts:
+      - contains: {path: &env "spec.template.spec.initContainers[0].env", content: {name: FORWARD_METHOD, value: PUT}}
+      - contains: {path: *env, content: {name: FORWARD_BODY, value: *body}}
+      - contains: {path: *env, content: {name: FORWARD_DONE_TEXT, value: '#comment-'}}
+      - contains: {path: *env, content: {name: FORWARD_LOOKUP_TEXT, value: '{mark}'}}
+  - it: take a template from a Secret
+    set: {rabbitonce.secrets.FORWARD_BODY: {name: shop, key: body}, rabbitonce.secretsAs: files}
+    asserts:
+      - contains: {path: *env, content: {name: FORWARD_BODY_FILE, value: /etc/rabbitonce/secrets/FORWARD_BODY}}
