@@ -109,7 +109,7 @@ func (p *post) applyBodyRules(result Result, header http.Header, body []byte) Re
 	if result.Outcome == Done || result.Status < http.StatusMultipleChoices {
 		result.Excerpt = p.excerpt(body)
 		if !result.Succeeded() || p.request.Diagnose {
-			result.PageText = p.pageText(result.Status, readable.Decode(header, body, maxAnswerBody))
+			result.PageText = p.pageText(readable.Decode(header, body, maxAnswerBody))
 		}
 		return result
 	}
@@ -118,7 +118,7 @@ func (p *post) applyBodyRules(result Result, header http.Header, body []byte) Re
 	result.Origin = originOf(result.Status, page)
 	result.Excerpt = p.errorExcerpt(page, result.Origin)
 	if result.Origin == FromService {
-		result.PageText = p.pageText(result.Status, page)
+		result.PageText = p.pageText(page)
 	}
 
 	// A 503 is a deferral by default, which says that nothing was done. This page does not prove that.

@@ -3,7 +3,6 @@ package forward
 import (
 	"bytes"
 	"cmp"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -27,20 +26,13 @@ func (r Result) Response() []byte {
 }
 
 // pageText returns Result.PageText for a body in UTF-8.
-func (p *post) pageText(status int, body []byte) string {
+func (p *post) pageText(body []byte) string {
 	page, isPage := readable.ParsePage(body[:min(len(body), maxAnswerBody)])
-	excerptSuffices := len(body) <= maxExcerpt && page.Error == "" && !p.request.Diagnose
+	excerptSuffices := len(body) <= maxExcerpt && !page.MarksError && !p.request.Diagnose
 	if !isPage || excerptSuffices {
 		return ""
 	}
 
-	// A refused form keeps its usual title, whereas the title of a server's error page names the exception.
-	lines := []string{page.Error, page.Title, page.Text}
-	if status >= http.StatusInternalServerError {
-		lines = []string{page.Title, page.Error, page.Text}
-	}
-	lines = slices.DeleteFunc(lines, func(line string) bool { return line == "" })
-
-	text := p.redactedExcerpt([]byte(strings.Join(slices.Compact(lines), "\n")))
+	text := p.redactedExcerpt([]byte(page.Text))
 	return strings.ToValidUTF8(string(text[:min(len(text), maxExcerpt)]), "")
 }

@@ -14,11 +14,11 @@ func TestTheResponseBeginsWithTheCause(t *testing.T) {
 		header, body, want string
 	}{
 		"a redirect":       {303, "Location: /ticket/15?token=x", "", "redirect to /ticket/15"},
-		"a marked error":   {200, "", head + menu + `<div id=warning><b>Warning</b>: no summary</div>`, "Warning: no summary\nNew & old\nHome"},
-		"after a banner":   {400, "", head + `<p role=alert>Update!<p class=errorlist>No title`, "No title Update!\n"},
-		"hidden errors":    {200, "", head + `<p class=error hidden>A<p class="error d-none">B<p class=error>C`, "C\n"},
-		"an unmarked one":  {200, "", head + "<nav>" + menu + "</nav>No title", "New & old\nNo title"},
-		"a server's error": {500, "", head + `<p class=error>line 3`, "New & old\nline 3"},
+		"a marked error":   {200, "", head + menu + `<div id=warning><b>Warning</b>: no summary</div>`, "New & old: Warning: no summary\n| Home"},
+		"after a banner":   {400, "", head + `<p role=alert>Update!<p class=errorlist>No title`, "New & old: No title Update!\n"},
+		"hidden errors":    {200, "", head + `<p class=error hidden>A<p class="error d-none">B<p class=error>C`, "New & old: C"},
+		"an unmarked one":  {200, "", head + "<nav>" + menu + "</nav>No title", "New & old\n| No title"},
+		"a server's error": {500, "", head + `<p class=error>line 3`, "New & old: line 3"},
 		"a secret":         {200, "", `<p class=error>Bad token hunter&#50;`, "Bad token ***"},
 		"a short page":     {400, "", "<h1>No</h1>", "<h1>No</h1>"},
 		"other XML":        {400, "", `<result code="7"/>` + menu, `<result code="7"/>`},

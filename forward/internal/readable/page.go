@@ -9,12 +9,20 @@ import (
 	"golang.org/x/net/html"
 )
 
-// Page is what a reader sees of a web page, or of a fault of SOAP or XML-RPC. Each field is one line.
+// Page is what a reader sees of a web page, or of a fault of SOAP or XML-RPC.
 type Page struct {
-	Title string
-	Error string // the text of the elements that are marked as errors, and then of those marked as warnings
-	Text  string
+	// Text begins with a line that has the title and the marked errors. Each paragraph follows after paragraphStart.
+	Text string
+	// MarksError says that an element is marked as an error, a warning or a fault.
+	MarksError bool
 }
+
+const (
+	// paragraphStart is a stored format: the grouping of dead letters recognises a page's text by it.
+	paragraphStart = "\n| "
+	// maxMessage is the length above which a marked element is a part of the layout, and no message.
+	maxMessage = 500
+)
 
 var (
 	pageStart = regexp.MustCompile(
@@ -28,16 +36,14 @@ var (
 	skippedName = regexp.MustCompile(`(?i)(^|\s)(hidden|hide|d-none|tw-hidden|close|btn-close|trac-close-msg)(\s|$)`)
 
 	// skippedTags hold code, menus, or the input that a form echoes.
-	skippedTags = []string{"script", "style", "svg", "noscript", "template", "iframe", "nav", "select", "textarea", "button"}
-	inlineTags  = []string{"a", "b", "code", "em", "i", "strong"}
+	skippedTags = []string{"script", "style", "svg", "noscript", "template", "iframe", "nav", "footer", "select", "textarea", "button"}
+	inlineTags  = []string{"a", "b", "code", "em", "i", "span", "strong"}
 	// layoutTags are too large to be an error message, whatever their class.
 	layoutTags = []string{"html", "body", "main", "form"}
 )
 
 // ParsePage reads a body in UTF-8, which may lack its end. It returns false if the body is neither a page nor a fault.
 func ParsePage(body []byte) (Page, bool) {
-	const genericTitle = "Error" // the Express framework gives every error page this title
-
 	body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff")))
 	if !bytes.HasPrefix(body, []byte("<")) {
 		return Page{}, false
@@ -46,15 +52,14 @@ func ParsePage(body []byte) (Page, bool) {
 		return parseFault(body)
 	}
 
-	page, ok := parseHTML(body)
-	if page.Title == genericTitle {
-		page.Text = oneLine(page.Title, page.Text)
-		page.Title = ""
+	reader, ok := readHTML(body)
+	if !ok {
+		return Page{}, false
 	}
-	return page, ok
+	return reader.page(), true
 }
 
-// parseFault keeps the markup as the text, because a fault's details are often in names and attributes.
+// parseFault keeps the markup after the text, because a fault's details are often in names and attributes.
 func parseFault(body []byte) (Page, bool) {
 	start := faultTag.FindIndex(body)
 	if start == nil {
@@ -66,38 +71,63 @@ func parseFault(body []byte) (Page, bool) {
 		content := section[len("<![CDATA[") : len(section)-len("]]>")]
 		return []byte(html.EscapeString(string(content)))
 	})
-	page, ok := parseHTML(asHTML)
-	return Page{Error: page.Text, Text: oneLine(string(fault))}, ok
-}
-
-func parseHTML(body []byte) (Page, bool) {
-	root, err := html.Parse(bytes.NewReader(body))
-	if err != nil { // it is nested too deeply
+	reader, ok := readHTML(asHTML)
+	if !ok {
 		return Page{}, false
 	}
 
-	var reader pageReader
-	reader.visit(root)
+	text := oneLine(reader.text.String()) + "\n" + string(fault)
+	return Page{Text: text, MarksError: true}, true
+}
 
-	return Page{
-		Title: oneLine(reader.title),
-		Error: oneLine(slices.Concat(reader.errors, reader.warnings)...),
-		Text:  oneLine(reader.text.String()),
-	}, true
+func readHTML(body []byte) (*pageReader, bool) {
+	root, err := html.Parse(bytes.NewReader(body))
+	if err != nil { // it is nested too deeply
+		return nil, false
+	}
+
+	reader := new(pageReader)
+	reader.visit(root)
+	return reader, true
 }
 
 // pageReader collects the visible text of a page.
 type pageReader struct {
 	title    string
-	text     strings.Builder
+	text     strings.Builder // one paragraph a line
 	errors   []string
 	warnings []string
+}
+
+func (r *pageReader) page() Page {
+	const genericTitle = "Error" // the Express framework gives every error page this title
+
+	heading := oneLine(r.title)
+	marked := oneLine(slices.Concat(r.errors, r.warnings)...)
+	switch {
+	case heading == "" || heading == genericTitle:
+		heading = marked
+	case !strings.Contains(heading, marked):
+		heading += ": " + marked
+	}
+
+	var lines []string
+	if heading != "" {
+		lines = append(lines, heading)
+	}
+	for line := range strings.Lines(r.text.String()) {
+		if paragraph := oneLine(line); paragraph != "" && paragraph != marked {
+			lines = append(lines, paragraph)
+		}
+	}
+
+	return Page{Text: strings.Join(lines, paragraphStart), MarksError: marked != ""}
 }
 
 func (r *pageReader) visit(node *html.Node) {
 	switch {
 	case node.Type == html.TextNode:
-		r.text.WriteString(node.Data)
+		r.text.WriteString(strings.ReplaceAll(node.Data, "\n", " "))
 	case node.Type == html.ElementNode && node.Data == "title" && node.FirstChild != nil:
 		r.title = node.FirstChild.Data
 	case !isSkipped(node):
@@ -106,7 +136,7 @@ func (r *pageReader) visit(node *html.Node) {
 }
 
 func (r *pageReader) visitElement(node *html.Node) {
-	separator := " "
+	separator := "\n"
 	if slices.Contains(inlineTags, node.Data) {
 		separator = ""
 	}
@@ -120,16 +150,20 @@ func (r *pageReader) visitElement(node *html.Node) {
 	r.text.WriteString(separator)
 
 	// Of nested marks, the innermost is the message.
-	text := strings.TrimSpace(r.text.String()[start:])
+	names := namesOf(node)
+	isMarked := errorName.MatchString(names) || warningName.MatchString(names)
 	containsMark := len(r.errors)+len(r.warnings) > marked
-	if text == "" || containsMark || slices.Contains(layoutTags, node.Data) {
-		return
+	if isMarked && !containsMark && !slices.Contains(layoutTags, node.Data) {
+		r.addMessage(oneLine(r.text.String()[start:]), errorName.MatchString(names))
 	}
+}
 
-	switch names := namesOf(node); {
-	case errorName.MatchString(names):
+func (r *pageReader) addMessage(text string, isError bool) {
+	switch {
+	case text == "" || len(text) > maxMessage:
+	case isError:
 		r.errors = append(r.errors, text)
-	case warningName.MatchString(names):
+	default:
 		r.warnings = append(r.warnings, text)
 	}
 }

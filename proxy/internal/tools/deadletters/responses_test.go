@@ -81,6 +81,10 @@ var errorResponses = map[string]struct{ response, cause string }{
 			`processing the request.</h1><div class="titleerror">ArgumentException: no FIELD</div><ul><li>Stack</li><li>NAME</li>`,
 		"Internal Server Error: ArgumentException: no FIELD",
 	},
+	"a form's error after a long menu": {
+		"<html><title>New Ticket</title>" + strings.Repeat("<li>Wiki<li>Help", 500) + "<div id=warning>No FIELD in NUMBER</div>NAME",
+		"New Ticket: No FIELD in *: Wiki: Help: Wiki: Help",
+	},
 	"NestJS": {`{"message":["FIELD is empty"],"error":"Bad Request","statusCode":400}`, "FIELD is empty: Bad Request"},
 	"OAuth":  {`{"error":"invalid_request","error_description":"no FIELD"}`, "invalid_request: no FIELD"},
 	"FastAPI": {

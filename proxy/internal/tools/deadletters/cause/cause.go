@@ -18,6 +18,8 @@ func Of(response string) string {
 
 	var found string
 	switch {
+	case pageText.MatchString(text):
+		found = cmp.Or(uncaughtInPHP(text), ofParagraphs(strings.Split(text, "\n|")))
 	case strings.HasPrefix(text, "<"):
 		found = cmp.Or(uncaughtInPHP(text), ofMarkup(text))
 	case jsonStart.MatchString(text):

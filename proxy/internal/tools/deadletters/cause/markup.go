@@ -15,6 +15,9 @@ var (
 	inlineTag  = regexp.MustCompile(`(?i)</?(a|b|i|em|strong|code|span)(\s` + attributes + `)?>|<!\[CDATA\[|\]\]>`)
 	anyTag     = regexp.MustCompile(`<` + attributes + `(>|$)`)
 
+	// pageText matches a page that a replica has reduced to its text: see forward.Result.PageText.
+	pageText = regexp.MustCompile(`^.*\n\| `)
+
 	// boilerplate matches the texts that Spring, ASP.NET and Rails put before every error.
 	boilerplate = regexp.MustCompile(`^(Whitelabel Error Page|This application has no explicit mapping|` +
 		`\w{3} \w{3} \d\d [\d:]{8} \S+ \d{4}$|An unhandled exception occurred while|Action Controller: Exception caught)`)
@@ -26,15 +29,23 @@ var (
 // ofMarkup returns the title and the first paragraphs of a web page, or the first texts of an XML document.
 // The title alone would not do: many frameworks give every error the same one.
 func ofMarkup(page string) string {
-	const maxParagraphs = 5
-
 	visible := invisible.ReplaceAllString(page, "")
 	visible = navigation.ReplaceAllString(visible, "<br>")
 	visible = inlineTag.ReplaceAllString(visible, "")
 
-	var parts []string
+	var paragraphs []string
 	for _, escaped := range anyTag.Split(visible, -1) {
-		paragraph := collapseSpace(html.UnescapeString(escaped))
+		paragraphs = append(paragraphs, html.UnescapeString(escaped))
+	}
+	return ofParagraphs(paragraphs)
+}
+
+func ofParagraphs(paragraphs []string) string {
+	const maxParagraphs = 5
+
+	var parts []string
+	for _, text := range paragraphs {
+		paragraph := collapseSpace(text)
 		if len(parts) == maxParagraphs || debugDetails.MatchString(paragraph) {
 			break
 		}

@@ -59,12 +59,12 @@ func TestADeadLetterKeepsWhatTheApplicationAnswered(t *testing.T) {
 		logged        bool
 	}{
 		"a redirect":            {"", seeOther("/ticket/15"), 0, "attempts-exhausted", "redirect to /ticket/15", true},
-		"a page":                {"FORWARD_STATUS_DONE=303", page, 0, "unknown-outcome", "No summary", false},
-		"a rejected page":       {form + "FORWARD_STATUS_REJECT=200", page, 0, "rejected", "No summary", true},
+		"a page":                {"FORWARD_STATUS_DONE=303", page, 0, "unknown-outcome", "New: No summary", false},
+		"a rejected page":       {form + "FORWARD_STATUS_REJECT=200", page, 0, "rejected", "New: No summary", true},
 		"a login":               {form, seeOther("/login?next=/ticket/"), 0, "unknown-outcome", "redirect to /login", true},
 		"an echo":               {form, echo, 0, "rejected", "bad: token=***", true},
-		"after the last lookup": {form + lookup, page, 404, "attempts-exhausted", "No summary", true},
-		"after unclear lookups": {form + lookup + "RETRY_MAX_AGE=30m", page, 409, "unknown-outcome", "No summary", true},
+		"after the last lookup": {form + lookup, page, 404, "attempts-exhausted", "New: No summary", true},
+		"after unclear lookups": {form + lookup + "RETRY_MAX_AGE=30m", page, 409, "unknown-outcome", "New: No summary", true},
 	} {
 		world.RunCase(t, name, world.Options{Environ: strings.Fields(c.settings)}, func(t *testing.T, w *world.World) {
 			w.Script("a", c.reply)
