@@ -42,6 +42,12 @@ func (s Server) HowToSet(name, value string) string {
 		return "set " + setting + " in your provider's settings, such as a parameter group"
 	}
 
+	// A server that restarts with appendonly yes, but has no append-only file yet, ignores its snapshot.
+	return "set " + setting + " in its configuration, and before any restart run " + s.SetCommand(name, value)
+}
+
+// SetCommand returns the shell command that changes a setting until the server restarts.
+func (s Server) SetCommand(name, value string) string {
 	cli := "redis-cli"
 	if s.Product == "Valkey" {
 		cli = "valkey-cli"
@@ -49,7 +55,5 @@ func (s Server) HowToSet(name, value string) string {
 	if host, port, err := net.SplitHostPort(s.Address); err == nil && plainHost.MatchString(host) {
 		cli += " -h " + host + " -p " + port
 	}
-
-	// A server that restarts with appendonly yes, but has no append-only file yet, ignores its snapshot.
-	return "set " + setting + " in its configuration, and before any restart run " + cli + " CONFIG SET " + setting
+	return cli + " CONFIG SET " + name + " " + value
 }

@@ -611,6 +611,7 @@ components:
         messages: {type: array, items: {$ref: '#/components/schemas/UndoneMessage'}, description: "the latest first, 100 at most"}
         process_warnings: {type: array, items: {type: string}, description: "the warnings of /status"}
         setup_warnings: {type: array, items: {type: string}, description: "as in /status"}
+        commands: {type: array, items: {type: string}, description: "the shell commands within the notices' remedies"}
         dead_letters_without_id: {type: integer, description: "since the start of the process; they are not among the messages"}
         jobs: {type: array, items: {$ref: '#/components/schemas/Job'}, description: "running jobs, oldest first"}
         consuming: {type: boolean, description: "present while the queue is consumed"}

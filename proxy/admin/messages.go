@@ -6,6 +6,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/status"
 )
 
@@ -27,6 +28,22 @@ type FailuresAnswer struct {
 
 	ProcessWarnings []string `json:"process_warnings,omitempty"`
 	SetupWarnings   []string `json:"setup_warnings,omitempty"` // of the queue
+
+	Commands []string `json:"commands,omitempty"` // those within the notices' remedies
+}
+
+// MarkedNotices returns the notices of a decoded answer, with the Advice that JSON leaves out.
+func (f FailuresAnswer) MarkedNotices() (notices []status.Notice) {
+	var commands []remedy.Text
+	for _, line := range f.Commands {
+		commands = append(commands, remedy.Shell(line))
+	}
+
+	for _, notice := range f.Notices {
+		notice.Advice = remedy.Restore(notice.Remedy, commands...)
+		notices = append(notices, notice)
+	}
+	return notices
 }
 
 // listFailures responds with a queue's notices, requests in flight and recent failures.
@@ -35,11 +52,17 @@ func (a *api) listFailures(r *request) (any, error) {
 	snapshot := snapshots[slices.Index(a.process.Queues, r.queue)]
 	notices := append([]status.Notice{}, status.Notices(snapshot)...) // encoded as [] if empty, not as null
 
+	var commands []string
+	for _, notice := range notices {
+		commands = append(commands, notice.Advice.Commands()...)
+	}
+
 	return FailuresAnswer{
 		Queue:              snapshot.Name,
 		InFlight:           snapshot.InFlight,
 		Waiting:            snapshot.Waiting,
 		Notices:            notices,
+		Commands:           commands,
 		Requests:           r.queue.Requests().List(),
 		Messages:           r.queue.RecentFailures(),
 		Nameless:           r.queue.MissingIDDeadLetters(),

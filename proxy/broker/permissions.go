@@ -8,6 +8,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // Access is a RabbitMQ permission (https://www.rabbitmq.com/docs/access-control#authorisation).
@@ -115,7 +116,8 @@ func (g Grants) Advise(err error) error {
 	if refusal == nil {
 		return err
 	}
-	return fmt.Errorf("%w; to grant all that this process needs %s", err, g.Remedy(refusal.vhost, refusal.User))
+	advised := fmt.Errorf("%w; to grant all that this process needs %s", err, g.Remedy(refusal.vhost, refusal.User))
+	return remedy.MarkError(advised, remedy.Shell(g.Command(refusal.vhost, refusal.User)))
 }
 
 // Advise appends the remedy to an error about a missing permission. It returns any other error unchanged.

@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"slices"
 	"time"
+
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // shrinkPause leaves the broker time to notice a closed connection, before the pool gives up another.
@@ -31,7 +33,7 @@ func (p *Pool) MakeRoomFor(other *Broker, log *slog.Logger) {
 			p.shrunkAt = time.Now()
 			log.Warn("the broker's limit of connections is reached: "+
 				"consumers give one up for retries, dead letters or an ordered queue",
-				"hint", "raise max-connections; rabbitonce check says how many connections a replica needs")
+				"hint", remedy.Text("raise max-connections; `rabbitonce check` says how many connections a replica needs"))
 		}
 	}
 }

@@ -79,7 +79,7 @@ func (c *queueCheck) checkOutage(queue string) (failure finding, isDown bool) {
 	if outage == "" {
 		return finding{}, false
 	}
-	return c.subjectOf(queue).fail(queue+" is down, because "+outage, members.DownRemedy), true
+	return c.subjectOf(queue).fail(queue+" is down, because "+outage, noRemedy).advise(members.DownRemedy), true
 }
 
 // doubtEmptyQueue says, on a cluster without the management API, that a count of 0 proves nothing.

@@ -43,7 +43,7 @@ func forecastMemory(cfg *config.Config, servers []dedup.Server, rate float64) []
 	if limit > 0 && needed > limit {
 		message += ", but maxmemory is " + megabytes(limit) + "; a full server refuses claims"
 		perServer := needed / int64(len(servers))
-		return []finding{subject.warn(message, "shorten DEDUP_RETENTION, or "+memoryRemedy(servers[0], perServer))}
+		return []finding{subject.warn(message, noRemedy).advise("shorten DEDUP_RETENTION, or " + memoryRemedy(servers[0], perServer))}
 	}
 	return []finding{subject.info("%s", message)}
 }

@@ -17,7 +17,7 @@ func readPolicies(ctx context.Context, cfg *config.Config) (*policy.Reading, fin
 	const subject = findingSubject("policies")
 
 	if cfg.ManagementURL == "" {
-		return nil, subject.info("%s, or look at them: rabbitmqctl list_policies -p %s",
+		return nil, subject.info("%s, or look at them: `rabbitmqctl list_policies -p %s`",
 			policy.Unchecked, answer.ShellQuote(cfg.Vhost()))
 	}
 
@@ -42,7 +42,7 @@ func withHalfTheTime(ctx context.Context) (context.Context, context.CancelFunc) 
 
 const uncheckedBindingsFormat = "the broker's dead letters go to the exchange %s, " +
 	"and are dropped unless a queue is bound to it; %s. This shows the bindings: " +
-	"rabbitmqctl list_bindings -p %s source_name routing_key destination_name"
+	"`rabbitmqctl list_bindings -p %s source_name routing_key destination_name`"
 
 // probeDeadLetterExchange checks the source queue's dead-letter exchange over AMQP, if the management API was not read.
 // It records a missing exchange in c.declared, for checkDangers to report. AMQP does not show bindings, so for an
@@ -98,9 +98,9 @@ func (c *queueCheck) checkDangers() (findings []finding) {
 		subject := c.subjectOf(danger.Queue)
 		processWouldRefuse := danger.Refused != 0
 		if processWouldRefuse {
-			findings = append(findings, subject.fail(danger.What, danger.Remedy))
+			findings = append(findings, subject.fail(danger.What, noRemedy).advise(danger.Remedy))
 		} else {
-			findings = append(findings, subject.warn(danger.What, danger.Remedy))
+			findings = append(findings, subject.warn(danger.What, noRemedy).advise(danger.Remedy))
 		}
 	}
 	return findings

@@ -42,7 +42,7 @@ func checkProcess(ctx context.Context, process adminclient.Process, cfg *config.
 func judgeQueueState(queue string, state admin.FailuresAnswer) (findings []finding) {
 	subject := findingSubject("process of " + queue)
 
-	notices := state.Notices
+	notices := state.MarkedNotices()
 	if state.DeadLettersWaiting != nil { // checkDeadLetterQueue already reports waiting dead letters
 		isAboutDeadLetters := func(n status.Notice) bool { return n.Name == status.ConditionDeadLetters }
 		notices = slices.DeleteFunc(notices, isAboutDeadLetters)
@@ -52,18 +52,21 @@ func judgeQueueState(queue string, state admin.FailuresAnswer) (findings []findi
 	}
 
 	for _, text := range slices.Concat(state.Losses, state.SetupWarnings) {
-		findings = append(findings, subject.warn(text, noRemedy))
+		warning := subject.warn(text, noRemedy)
+		warning.quotesProcess = true
+		findings = append(findings, warning)
 	}
 	for _, notice := range notices {
 		if needsAttention(notice) {
-			warning := subject.warn(describeNotice(notice), notice.RemedyFor(queue))
+			warning := subject.warn(describeNotice(notice), noRemedy).advise(notice.AdviceFor(queue))
 			if cannotBind(notice) {
-				warning = subject.fail(describeNotice(notice), notice.RemedyFor(queue))
+				warning = subject.fail(describeNotice(notice), noRemedy).advise(notice.AdviceFor(queue))
 			}
 			warning.headline = notice.What
+			warning.quotesProcess = notice.Said != ""
 			findings = append(findings, warning)
 		} else {
-			findings = append(findings, subject.info("%s. %s", describeNotice(notice), notice.RemedyFor(queue)))
+			findings = append(findings, subject.info("%s. %s", describeNotice(notice), notice.AdviceFor(queue)))
 		}
 	}
 	return findings

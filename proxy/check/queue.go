@@ -8,6 +8,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/rabbit/members"
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/status"
@@ -116,7 +117,7 @@ func (c *queueCheck) explainUnreadArguments(subject findingSubject, err error) f
 
 	const risk = ". If the queue has x-message-ttl, a restart or a pause can then lose messages whose work has begun: " +
 		"add %s to the user's configure pattern, or set RABBITMQ_MANAGEMENT_URL. This shows the arguments: " +
-		"rabbitmqctl list_queues -p %s name arguments auto_delete"
+		"`rabbitmqctl list_queues -p %s name arguments auto_delete`"
 	return subject.info(cause+risk, broker.Pattern([]string{c.queue.Name}), answer.ShellQuote(c.cfg.Vhost()))
 }
 
@@ -207,7 +208,7 @@ func (c *queueCheck) checkDeadLetterQueue() []finding {
 	findings := []finding{subject.ok("exists, %d message(s) ready", messages)}
 	if messages > 0 {
 		notice := status.Notice{Remedy: status.DeadLetterRemedy}
-		findings = append(findings, subject.warn("dead letters are waiting", notice.RemedyFor(c.queue.Name)))
+		findings = append(findings, subject.warn("dead letters are waiting", noRemedy).advise(notice.AdviceFor(c.queue.Name)))
 	} else {
 		findings = append(findings, c.doubtEmptyQueue(subject)...)
 	}
@@ -216,9 +217,9 @@ func (c *queueCheck) checkDeadLetterQueue() []finding {
 	queueType, err := broker.QueueType(c.conn, name)
 	if brokerErr, ok := errors.AsType[*broker.Error](err); ok && brokerErr.Refused != nil {
 		user := brokerErr.Refused.User
-		grant := broker.NeededGrants(c.cfg).Redriving(name).Remedy(c.cfg.Vhost(), user)
+		grant := adviseGranting(broker.NeededGrants(c.cfg).Redriving(name), c.cfg.Vhost(), user)
 		return append(findings, subject.info(
-			"the user %s may not read it, which `rabbitonce redrive` requires. To allow that too %s", user, grant))
+			"the user %s may not read it, which %s requires. To allow that too %s", user, remedy.Quoted("`rabbitonce redrive`"), grant))
 	}
 	if queueType == broker.TypeClassic || queueType == broker.TypeQuorum {
 		// Called only to store the declaration in c.declared, where checkDangers looks for it.

@@ -7,6 +7,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // checkRedisStore checks that Redis or Valkey accepts claims. Even if not, it examines each server's settings. rate is
@@ -41,7 +42,9 @@ func adviseServer(subject findingSubject, server dedup.Server, cfg dedup.Config)
 	findings := []finding{subject.ok("%s", describeServer(server))}
 	findings = append(findings, adviseTiming(subject, server, tripsPerClaim)...)
 	for _, risk := range server.Risks() {
-		findings = append(findings, subject.warn(risk.Cause, risk.Remedy))
+		advice := remedy.Restore(risk.Remedy,
+			remedy.Shell(server.SetCommand("maxmemory-policy", "noeviction")), remedy.Shell(server.SetCommand("appendonly", "yes")))
+		findings = append(findings, subject.warn(risk.Cause, noRemedy).advise(advice))
 	}
 
 	if !server.Told { // the server did not answer INFO
@@ -75,12 +78,12 @@ func adviseMemory(subject findingSubject, server dedup.Server) (findings []findi
 	}
 
 	suggestedLimit := 2 * max(server.UsedMemory, server.MaxMemory)
-	remedy := memoryRemedy(server, suggestedLimit)
+	advice := memoryRemedy(server, suggestedLimit)
 	// A full server that evicts still accepts claims, so it gets only the warning.
 	if server.Eviction == "noeviction" && server.UsedMemory >= server.MaxMemory {
-		return append(findings, subject.fail("its memory is full, so it refuses claims", remedy))
+		return append(findings, subject.fail("its memory is full, so it refuses claims", noRemedy).advise(advice))
 	}
-	return append(findings, subject.warn("its memory is almost full", remedy))
+	return append(findings, subject.warn("its memory is almost full", noRemedy).advise(advice))
 }
 
 // adviseDurability reports a Redis server that cannot save, or that has fewer than waitReplicas replicas.
@@ -115,10 +118,11 @@ func describeServer(server dedup.Server) string {
 }
 
 // memoryRemedy recommends a maxmemory of neededBytes plus a quarter.
-func memoryRemedy(server dedup.Server, neededBytes int64) string {
+func memoryRemedy(server dedup.Server, neededBytes int64) remedy.Text {
 	const mebibyte = 1 << 20 // what Redis means by "mb"
 
 	withHeadroom := neededBytes * 5 / 4
 	roundedUp := (withHeadroom + mebibyte - 1) / mebibyte
-	return server.HowToSet("maxmemory", fmt.Sprintf("%dmb", roundedUp))
+	limit := fmt.Sprintf("%dmb", roundedUp)
+	return remedy.Restore(server.HowToSet("maxmemory", limit), remedy.Shell(server.SetCommand("maxmemory", limit)))
 }

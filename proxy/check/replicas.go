@@ -55,7 +55,7 @@ func judgeReplicas(report *replicas.Report) (findings []finding) {
 
 	if report.Pause != nil {
 		remedy := "if the pause is no longer needed, run " + replicas.ResumeCommand(report.Queue)
-		findings = append(findings, subject.warn("all are paused "+report.Pause.Detail(), remedy))
+		findings = append(findings, subject.warn("all are paused "+report.Pause.Detail(), noRemedy).advise(remedy))
 	}
 
 	running := report.Running()
@@ -63,7 +63,7 @@ func judgeReplicas(report *replicas.Report) (findings []finding) {
 
 	switch {
 	case hasOthers && running > 0:
-		findings = append(findings, subject.warn(replicas.OthersText(*report.OtherConsumers), replicas.OthersRemedy))
+		findings = append(findings, subject.warn(replicas.OthersText(*report.OtherConsumers), noRemedy).advise(replicas.OthersRemedy))
 	case hasOthers: // expected before the first start, beside the consumer that is to be replaced
 		findings = append(findings, subject.info("%s", replicas.OthersText(*report.OtherConsumers)))
 	case running > 0:

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/base/remedy"
+	"rabbitonce/proxy/internal/tools/terminal"
 )
 
 // Report is the result of all checks.
@@ -70,12 +72,34 @@ type finding struct {
 	Message string `json:"message"`
 	Remedy  string `json:"remedy,omitempty"`
 
+	// What Message and Remedy were made from, for the marks of their commands.
+	markedMessage, markedRemedy remedy.Text
+	quotesProcess               bool // Message has text of the running process, whose commands are not marked
+
 	refusedUser string // the broker user that lacks a permission, if that is the finding
 
 	// For dropRepeats:
 	headline       string // Message without the error that it quotes
 	ifOthersOn     string // the finding matters only if this queue has consumers other than the replicas
 	onlyReplicasOn string // the finding shows that this queue has no such consumers
+}
+
+// advise returns the finding with a remedy that contains commands.
+func (f finding) advise(advice remedy.Text) finding {
+	f.Remedy = advice.String()
+	f.markedRemedy = advice
+	return f
+}
+
+// Row returns the finding with its commands marked, and with this --env-file in them.
+func (f finding) Row(envFile string) terminal.Row {
+	return terminal.Row{
+		Level:     f.Level.String(),
+		Subject:   f.Subject,
+		Message:   remedy.Restore(f.Message, f.markedMessage).WithEnvFile(envFile),
+		Remedy:    remedy.Restore(f.Remedy, f.markedRemedy).WithEnvFile(envFile),
+		Unwrapped: f.quotesProcess && f.Message != f.headline,
+	}
 }
 
 // noRemedy is the remedy of a finding whose message says all that is known.
@@ -88,8 +112,8 @@ func (s findingSubject) ok(format string, args ...any) finding {
 	return s.newFinding(levelOK, fmt.Sprintf(format, args...), noRemedy)
 }
 
-func (s findingSubject) info(format string, args ...any) finding {
-	return s.newFinding(levelInfo, fmt.Sprintf(format, args...), noRemedy)
+func (s findingSubject) info(format remedy.Text, args ...any) finding {
+	return s.newMarkedFinding(levelInfo, remedy.Sprintf(format, args...))
 }
 
 func (s findingSubject) warn(message, remedy string) finding {
@@ -103,11 +127,18 @@ func (s findingSubject) fail(message, remedy string) finding {
 // failWith returns a failure for an error whose text includes the remedy. If the broker has refused access, the finding
 // also carries the user's name, so that checkBroker can print the command that grants the permissions.
 func (s findingSubject) failWith(err error) finding {
-	failure := s.fail(err.Error(), noRemedy)
+	failure := s.newMarkedFinding(levelFail, remedy.OfError(err))
 	if brokerErr, ok := errors.AsType[*broker.Error](err); ok && brokerErr.Refused != nil {
 		failure.refusedUser = brokerErr.Refused.User
 	}
 	return failure
+}
+
+// newMarkedFinding returns a finding whose message includes the remedy.
+func (s findingSubject) newMarkedFinding(severity level, message remedy.Text) finding {
+	found := s.newFinding(severity, message.String(), noRemedy)
+	found.markedMessage = message
+	return found
 }
 
 func (s findingSubject) newFinding(severity level, message, remedy string) finding {

@@ -9,6 +9,7 @@ import (
 	"rabbitonce/dedup/claimtable"
 	"rabbitonce/dedup/database"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // checkSQLStore checks that the database of DEDUP_STORE=sql accepts claims. If the table is not set up, the remedy
@@ -18,11 +19,11 @@ func checkSQLStore(ctx context.Context, cfg *config.Config, store *dedup.Store, 
 
 	report, err := probeSQLStore(ctx, cfg, store)
 	if dbErr, ok := errors.AsType[*database.Error](err); ok && claimtable.NeedsSetup(dbErr) {
-		const remedy = "check the database's name; " + claimtable.RestoreFirst + " of creating it; " +
-			"otherwise run rabbitonce create-store, " +
+		const advice = "check the database's name; " + claimtable.RestoreFirst + " of creating it; " +
+			"otherwise run `rabbitonce create-store`, " +
 			"or have an administrator run this in the database of DEDUP_URL: "
 		setupSQL := dedup.TableOf(store).Setup(ctx)
-		return []finding{storeSubject.fail(dbErr.Cause, remedy+setupSQL)}
+		return []finding{storeSubject.fail(dbErr.Cause, noRemedy).advise(advice + remedy.Shell(setupSQL))}
 	}
 	if err != nil {
 		timing := adviseTiming(storeSubject, dedup.Server{RoundTrip: report.RoundTrip}, tripsPerClaim)
@@ -43,7 +44,7 @@ func checkSQLStore(ctx context.Context, cfg *config.Config, store *dedup.Store, 
 
 	findings = append(findings, adviseTiming(subject, server, tripsPerClaim)...)
 	for _, warning := range report.Warnings {
-		findings = append(findings, subject.warn(warning.Cause, warning.Remedy))
+		findings = append(findings, subject.warn(warning.Cause, noRemedy).advise(remedy.OfStore(warning.Remedy)))
 	}
 	findings = append(findings, adviseCopy(ctx, cfg, store)...)
 	return append(findings, forecastMemory(cfg, []dedup.Server{server}, rate)...)
@@ -82,7 +83,7 @@ func adviseCopy(ctx context.Context, cfg *config.Config, store *dedup.Store) []f
 	}
 
 	if warning := config.UncopiedRecords(cfg, renewal); warning != "" {
-		return []finding{storeSubject.warn(warning, noRemedy)}
+		return []finding{storeSubject.newMarkedFinding(levelWarn, remedy.OfStore(warning))}
 	}
 	return nil
 }

@@ -104,8 +104,8 @@ func judgeTarget(subject findingSubject, target config.PublishTarget, refusal *b
 		return subject.fail("the exchange does not exist", "declare it, or correct PUBLISH_TO")
 	case outbound.RefusesKey(refusal) && target.IsPattern():
 		// The probe's key was the pattern itself, so real keys may still be allowed.
-		return subject.warn("a topic permission refuses some of these keys",
-			"compare PUBLISH_TO with rabbitmqctl list_topic_permissions")
+		return subject.warn("a topic permission refuses some of these keys", noRemedy).
+			advise("compare PUBLISH_TO with `rabbitmqctl list_topic_permissions`")
 	}
 	return subject.failWith(broker.ExplainOn(broker.AccessWrite, refusal))
 }

@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // checkWaitQueues checks that each wait queue either matches what the process would declare, or may be declared.
@@ -75,14 +76,14 @@ func (c *queueCheck) probeWaitQueues(subject findingSubject) (results waitQueueR
 // queue never empties by itself.
 func (c *queueCheck) explainDifference(subject findingSubject, name string, difference error) finding {
 	message := name + " was declared differently: " + difference.Error()
-	remedy := "delete it when it is empty by " + c.countCommand() + "; it will be recreated"
+	advice := "delete it when it is empty by " + c.countCommand() + "; it will be recreated"
 
 	messages, _, err := broker.CountQueue(c.conn, name, broker.AccessConfigure)
 	if err == nil && messages > 0 {
 		message += fmt.Sprintf(". It holds %d message(s), which may never return by themselves", messages)
-		remedy = "move its messages to " + c.queue.Name + " (docs/4-options/moving.md#stranded-retries), and " + remedy
+		advice = "move its messages to " + remedy.Prose(c.queue.Name) + " (docs/4-options/moving.md#stranded-retries), and " + advice
 	}
-	return subject.fail(message, remedy)
+	return subject.fail(message, noRemedy).advise(advice)
 }
 
 // describeWaitQueue returns the name of an existing wait queue, with the number of its messages if it has any.
@@ -96,6 +97,6 @@ func (c *queueCheck) describeWaitQueue(name string) string {
 
 // countCommand returns the command that shows whether a wait queue is really empty. The count over AMQP leaves out
 // messages that are due, but that the source queue has not taken back yet.
-func (c *queueCheck) countCommand() string {
-	return "`rabbitmqctl list_queues -p " + answer.ShellQuote(c.cfg.Vhost()) + " name messages`"
+func (c *queueCheck) countCommand() remedy.Text {
+	return remedy.Quoted(remedy.Sprintf("`rabbitmqctl list_queues -p %s name messages`", answer.ShellQuote(c.cfg.Vhost())))
 }

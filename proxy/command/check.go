@@ -51,20 +51,18 @@ func runChecks(ctx context.Context, c *invocation, options check.Options) error 
 	options.EnvFileWarnings = c.envFileWarnings
 
 	report, checkErr := check.Run(ctx, c.environ, c.version, options)
-	for i := range report.Findings {
-		finding := &report.Findings[i]
-		if finding.Remedy == "" { // the message may include one
-			finding.Message = c.pasteable(finding.Message)
-		}
-		finding.Remedy = c.pasteable(finding.Remedy)
-	}
-
 	if c.screen != nil {
-		showCheckReport(c.screen, report)
+		showCheckReport(c.screen, report, c.reusableEnvFile())
 		if checkErr != nil {
 			return errors.Join(checkErr, errLogged)
 		}
 		return nil
+	}
+
+	for i, finding := range report.Findings {
+		row := finding.Row(c.reusableEnvFile())
+		report.Findings[i].Message = row.Message.String()
+		report.Findings[i].Remedy = row.Remedy.String()
 	}
 
 	printErr := c.printResult(report, report.String())

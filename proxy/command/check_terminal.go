@@ -9,7 +9,7 @@ import (
 )
 
 // showCheckReport prints the findings on a terminal. It ends with their count, and with the failures and their remedies.
-func showCheckReport(screen *terminal.Screen, report check.Report) {
+func showCheckReport(screen *terminal.Screen, report check.Report, envFile string) {
 	subjectColumns := 0
 	for _, finding := range report.Findings {
 		subjectColumns = max(subjectColumns, terminal.Width(finding.Subject))
@@ -18,7 +18,7 @@ func showCheckReport(screen *terminal.Screen, report check.Report) {
 	var failures []terminal.Row
 	warnings := 0
 	for _, finding := range report.Findings {
-		row := terminal.Row{Level: finding.Level.String(), Subject: finding.Subject, Message: finding.Message, Remedy: finding.Remedy}
+		row := finding.Row(envFile)
 		switch row.Level {
 		case "FAIL":
 			failures = append(failures, row)

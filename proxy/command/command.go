@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/tools/host"
 )
 
@@ -23,6 +24,8 @@ type Command struct {
 	Arguments string // as in the usage line: "QUEUE ID", or "[LEVEL]" if optional
 	Short     string // shown in the list of commands
 	Long      string // shown in the command's help, wrapped; an indented paragraph is an example, and stays as it is
+
+	mentions []remedy.Text // the commands within Long, which are not wrapped
 
 	// setup declares the command's flags, except --json and --env-file, and returns the function to run once they are
 	// parsed.

@@ -9,6 +9,7 @@ import (
 	"rabbitonce/docs"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 func configCommand() Command {
@@ -18,6 +19,7 @@ func configCommand() Command {
 		Long: `Reads the environment and connects to nothing. Secrets and values from files are shown as ***.
 Use "rabbitonce check" to validate the values.
 Exit code 0.`,
+		mentions: []remedy.Text{"`rabbitonce check`"},
 		setup: func(flags *flag.FlagSet) action {
 			onlySet := flags.Bool("set", false, "list only variables that are set")
 

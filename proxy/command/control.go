@@ -10,6 +10,8 @@ import (
 
 	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/remedy"
+	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/internal/request/brake"
 	"rabbitonce/proxy/status"
 )
@@ -31,12 +33,12 @@ func controlQueue(ctx context.Context, c *invocation, timeout time.Duration, rou
 		return response.Queue, answer.PrintJSON(c, response)
 	}
 	printPauses(c, response.Queue)
-	c.printNotes(c.stderr, response.Notes)
+	c.printNotes(c.stderr, remedy.RestoreAll(response.Notes, replicas.PauseCommand(response.Queue.Name)))
 	return response.Queue, nil
 }
 
 // printNotes prints each note on a line of its own.
-func (c *invocation) printNotes(out io.Writer, notes []string) {
+func (c *invocation) printNotes(out io.Writer, notes []remedy.Text) {
 	for _, note := range notes {
 		_, _ = fmt.Fprintf(out, "note: %s\n", answer.Escape(c.pasteable(note)))
 	}

@@ -9,10 +9,11 @@ import (
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
-const incompleteCopyFormat = "copy-records: %d message(s) may still be in flight, so the copy is incomplete: " +
-	"run rabbitonce drain on every replica, or wait until the claims of stopped replicas and their jobs have " +
+const incompleteCopyFormat remedy.Text = "copy-records: %d message(s) may still be in flight, so the copy is incomplete: " +
+	"run `rabbitonce drain` on every replica, or wait until the claims of stopped replicas and their jobs have " +
 	"ended, then copy again"
 
 func copyRecordsCommand() Command {
@@ -67,7 +68,7 @@ func copyRecords(ctx context.Context, c *invocation) error {
 	}
 
 	if counts.Live > 0 {
-		return fmt.Errorf(incompleteCopyFormat, counts.Live)
+		return remedy.Errorf(incompleteCopyFormat, counts.Live)
 	}
 	if err := refuseConsumingReplica(ctx, c, cfg, redisStore); err != nil {
 		return fmt.Errorf("copy-records: %w", err)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/tools/deadletters"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
 )
@@ -54,8 +55,9 @@ func deadLettersCommand() Command {
 		Short:     "list, retry, correct, discard or export the dead letters",
 		Long: "Without an action, shows the groups. For the others: rabbitonce dead-letters ACTION QUEUE\n\n" +
 			"Help for one action: rabbitonce help dead-letters ACTION" + deadLettersExitCodes,
-		setup:   groups.setup,
-		actions: actions,
+		mentions: []remedy.Text{"`rabbitonce dead-letters ACTION QUEUE`"},
+		setup:    groups.setup,
+		actions:  actions,
 	}
 }
 
@@ -174,7 +176,7 @@ func (c *deadLetterCall) printProgress(progress deadletters.Progress) {
 
 // printNote prints one line to standard error, with control characters escaped.
 func (c *invocation) printNote(text string) {
-	_, _ = fmt.Fprintln(c.stderr, answer.Escape(c.pasteable(text)))
+	_, _ = fmt.Fprintln(c.stderr, answer.Escape(text))
 }
 
 // printReturnWarning warns if the broker may drop a message that is sent back to its queue and fails again.
@@ -237,7 +239,7 @@ func (c *deadLetterCall) reportSkipped(scan deadletters.Scan) error {
 		c.printNote(letter.SentCopiesNotice(scan.SentCopies))
 	}
 	if scan.Delayed {
-		c.printNote(deadletters.DelayedNotice)
+		c.printNote(c.pasteable(deadletters.DelayedNotice))
 	}
 
 	if scan.Held {

@@ -66,9 +66,6 @@ func (b *bulkAction) selectAndRun(ctx context.Context, c *deadLetterCall) error 
 		err = errors.Join(err, answer.NotFoundError{Text: "not found: " + strings.Join(missing, ", ")})
 	}
 
-	for i, note := range result.Notes {
-		result.Notes[i] = c.pasteable(note)
-	}
 	printErr := c.printResult(result, b.resultText(result))
 	return errors.Join(err, printErr)
 }

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"fmt"
 	"net/http"
 
 	"rabbitonce/proxy/admin"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/tools/adminclient"
 	"rabbitonce/proxy/status"
 )
@@ -20,6 +20,7 @@ func drainCommand() Command {
 running, with /readyz at 503, until SIGTERM, "rabbitonce drain --undo", or "rabbitonce resume QUEUE" for each queue. A restart resumes.
 Exit code 0 once drained; 1 if the process is unreachable, a queue was resumed meanwhile, or --timeout expired (the queues stay
 paused); 2 for invalid arguments or configuration.`,
+		mentions: []remedy.Text{"`rabbitonce drain --undo`", "`rabbitonce resume QUEUE`"},
 		setup: func(flags *flag.FlagSet) action {
 			timeout := flags.Duration("timeout", 0, "maximum time to wait, 0 for no limit")
 			undo := flags.Bool("undo", false, "resume the queues, except those that were paused individually")
@@ -27,7 +28,7 @@ paused); 2 for invalid arguments or configuration.`,
 			return func(ctx context.Context, c *invocation) error {
 				printText := func(response admin.QueuesAnswer) {
 					printPauses(c, response.Queues...)
-					c.printNotes(c.stderr, response.Notes)
+					c.printNotes(c.stderr, remedy.RestoreAll(response.Notes))
 				}
 
 				if *undo {
@@ -54,5 +55,5 @@ func explainDrainTimeout(ctx context.Context, c *invocation, err error) error {
 	if !allPausedBy(queues, status.PauseDrain) {
 		return err
 	}
-	return fmt.Errorf("%w: still %s. The queues stay paused. To resume them: rabbitonce drain --undo", err, waitingForWork(queues))
+	return remedy.Errorf("%w: still %s. The queues stay paused. To resume them: `rabbitonce drain --undo`", err, waitingForWork(queues))
 }

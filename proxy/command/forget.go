@@ -61,6 +61,6 @@ func forget(
 	}
 
 	text := fmt.Sprintf("forgotten. %s\n\nIt was:\n%s",
-		inspect.AfterForget(query.Queue, deleted), deleted.Text(query.Queue))
-	return c.printResult(map[string]any{"forgotten": true, "was": deleted}, c.pasteable(text))
+		inspect.AfterForget(query.Queue, deleted), c.pasteableRecord(query.Queue, deleted).Text(query.Queue))
+	return c.printResult(map[string]any{"forgotten": true, "was": deleted}, text)
 }

@@ -13,6 +13,7 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/inspect"
 	"rabbitonce/proxy/internal/base/format"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/tools/replay"
 )
 
@@ -180,7 +181,7 @@ func (f *forgetMany) commandLine(c *invocation, times replay.Range) string {
 		options = append(options, "--source", f.source)
 	}
 
-	return answer.Command("forget", c.args, options...)
+	return c.pasteable(remedy.Command("forget", c.args, options...))
 }
 
 // confirm counts the selection and asks, if the operator is at a terminal.

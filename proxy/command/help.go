@@ -11,6 +11,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/tools/terminal"
 )
 
@@ -93,7 +94,7 @@ func programHelp() string {
 	for _, group := range groups() {
 		help += "\n" + group.title + ":\n"
 		for _, c := range group.commands {
-			help += terminal.Hang(fmt.Sprintf("  %-14s", c.Name), c.Short, helpColumns)
+			help += terminal.Hang(fmt.Sprintf("  %-14s", c.Name), remedy.Prose(c.Short), helpColumns)
 		}
 	}
 
@@ -106,13 +107,13 @@ func (c Command) usageLine() string { return "usage: rabbitonce " + c.synopsis()
 
 // help returns the command's help text: its usage line, description, actions and options.
 func (c Command) help() string {
-	help := c.usageLine() + terminal.Hang("", c.Short, helpColumns)
+	help := c.usageLine() + terminal.Hang("", remedy.Prose(c.Short), helpColumns)
 
 	for _, paragraph := range paragraphs(c.Long) {
 		if isExample(paragraph) {
 			help += "\n" + paragraph + "\n"
 		} else {
-			help += "\n" + terminal.Hang("", paragraph, helpColumns)
+			help += "\n" + terminal.Hang("", remedy.Restore(paragraph, c.mentions...), helpColumns)
 		}
 	}
 
@@ -132,7 +133,7 @@ func (c Command) help() string {
 
 // helpRow returns a row of the list of actions or options.
 func helpRow(name, meaning string) string {
-	return terminal.Hang(fmt.Sprintf("  %-21s  ", name), meaning, helpColumns)
+	return terminal.Hang(fmt.Sprintf("  %-21s  ", name), remedy.Prose(meaning), helpColumns)
 }
 
 // describeOption returns how an option is written, such as "--timeout DURATION", and what it means.
@@ -206,10 +207,10 @@ func findSetting(settings []config.Setting, variable string) (_ config.Setting, 
 
 func settingHelp(setting config.Setting) string {
 	row := func(label, text string) string {
-		return terminal.Hang(fmt.Sprintf("  %-11s", label), text, helpColumns)
+		return terminal.Hang(fmt.Sprintf("  %-11s", label), remedy.Prose(text), helpColumns)
 	}
 
-	help := setting.Name + "\n" + terminal.Hang("  ", setting.Meaning, helpColumns) + "\n"
+	help := setting.Name + "\n" + terminal.Hang("  ", remedy.Prose(setting.Meaning), helpColumns) + "\n"
 	if setting.Default == "required" {
 		help += row("default", "none: it is required")
 	} else {

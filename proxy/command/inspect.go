@@ -13,7 +13,9 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/inspect"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/status"
@@ -91,13 +93,16 @@ func inspectMessage(ctx context.Context, c *invocation, query *inspect.Query, st
 		c.printf("queue %s, message ID %s: no record, so a duplicate would be processed as if it were new\n\n",
 			report.Queue, answer.Printable(report.ID))
 	}
+
+	var commands []remedy.Text // a dead letter can repeat the advice of a record
 	for _, record := range records {
+		commands = append(commands, record.Commands(query.Queue)...)
 		if slices.ContainsFunc(report.DeadLetters, func(dead foundDeadLetter) bool { return dead.ToDo == record.ToDo }) {
 			record.ToDo = "" // follows with the dead letter
 		}
-		c.printf("%s\n", c.pasteable(record.Text(query.Queue)))
+		c.printf("%s\n", c.pasteableRecord(query.Queue, record).Text(query.Queue))
 	}
-	printDeadLetterFindings(c, report.deadLetterFindings, time.Now())
+	printDeadLetterFindings(c, report.deadLetterFindings, commands, time.Now())
 	printReplicaState(c, report.RecordsAnswer, time.Now())
 	return err
 }
@@ -192,4 +197,13 @@ func failureText(failed status.RecentFailure) string {
 		text += "; response: " + failed.Response
 	}
 	return answer.Escape(text)
+}
+
+// pasteableRecord applies [invocation.pasteable] to the advice in a record.
+func (c *invocation) pasteableRecord(queue config.Queue, record inspect.RecordInfo) inspect.RecordInfo {
+	commands := record.Commands(queue)
+
+	record.Where = c.pasteable(remedy.Restore(record.Where, commands...))
+	record.ToDo = c.pasteable(remedy.Restore(record.ToDo, commands...))
+	return record
 }

@@ -10,6 +10,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/tools/deadletters"
 )
@@ -78,8 +79,8 @@ func (c *deadLetterCall) listWithID(ctx context.Context, messageID string) ([]de
 	listAll := c.commandFor("list", "--id-contains", messageID)
 	err := c.queue.CheckHarmlessToRead(ctx)
 	if errors.Is(err, deadletters.ErrDeliveryLimit) {
-		return nil, nil, fmt.Errorf("%w. Remove the limit as rabbitonce check advises, or, if it is 3 or more, run: %s",
-			err, listAll)
+		return nil, nil, fmt.Errorf("%w. Remove the limit as %s advises, or, if it is 3 or more, run: %s",
+			err, c.pasteable("`rabbitonce check`"), listAll)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -93,7 +94,7 @@ func (c *deadLetterCall) listWithID(ctx context.Context, messageID string) ([]de
 	case err == nil && listing.Held:
 		err = errors.New(deadletters.HeldNotice)
 	case err == nil && listing.Delayed:
-		err = errors.New(deadletters.DelayedNotice)
+		err = errors.New(c.pasteable(deadletters.DelayedNotice))
 	case err == nil && listing.Total > maxInspectedDeadLetters:
 		err = fmt.Errorf("%d have this ID. To list them: %s", listing.Total, listAll)
 	}
@@ -148,7 +149,7 @@ func (c *deadLetterCall) nextStep(dead deadletters.Summary, records []inspect.Re
 }
 
 // printDeadLetterFindings prints the dead letters of an ID. It also says if there are none, or may be more.
-func printDeadLetterFindings(c *invocation, findings deadLetterFindings, now time.Time) {
+func printDeadLetterFindings(c *invocation, findings deadLetterFindings, commands []remedy.Text, now time.Time) {
 	printField := func(name, value string) {
 		if value != "" {
 			c.printf("  %-16s %s\n", name, answer.Escape(value))
@@ -167,7 +168,7 @@ func printDeadLetterFindings(c *invocation, findings deadLetterFindings, now tim
 		}
 		printField("cause", dead.Cause)
 		printField("details", dead.Show)
-		printField("to do", c.pasteable(dead.ToDo))
+		printField("to do", c.pasteable(remedy.Restore(dead.ToDo, commands...)))
 		c.printf("\n")
 	}
 

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/base/event"
 	"rabbitonce/proxy/internal/base/format"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/status"
@@ -73,7 +73,7 @@ func eventOfFailure(f status.RecentFailure) event.Name {
 func printQueue(c *invocation, state admin.FailuresAnswer, now time.Time) {
 	c.printf("queue %s: %d request(s) in flight, %d message(s) waiting in this replica\n",
 		answer.Printable(state.Queue), state.InFlight, state.Waiting)
-	for _, notice := range state.Notices {
+	for _, notice := range state.MarkedNotices() {
 		printNotice(c, state.Queue, notice)
 	}
 	for _, text := range slices.Concat(state.ProcessWarnings, state.SetupWarnings) {
@@ -88,7 +88,7 @@ func printQueue(c *invocation, state admin.FailuresAnswer, now time.Time) {
 	}
 	if state.Nameless > 0 {
 		c.printf("\n%d message(s) without an ID were dead-lettered since this replica started.\n", state.Nameless)
-		c.printf("List the dead letters: %s\n", c.pasteable(answer.Command("redrive", []string{state.Queue}, "--dry-run")))
+		c.printf("List the dead letters: %s\n", c.pasteable(remedy.Command("redrive", []string{state.Queue}, "--dry-run")))
 		c.printf("With DEADLETTER_MODE=reject, add --from and the name of the queue behind the dead-letter exchange.\n")
 	}
 
@@ -97,19 +97,31 @@ func printQueue(c *invocation, state admin.FailuresAnswer, now time.Time) {
 		return
 	}
 	printFailures(c, state.Messages, now)
-	example := answer.Command("inspect", []string{state.Queue, exampleID(state.Messages)})
+	example := remedy.Command("inspect", []string{state.Queue, exampleID(state.Messages)})
 	c.printf("\nDetails of one message: %s\n", c.pasteable(example))
 }
 
-// pointerToInspect matches a sentence of a remedy that refers to the list which inspect is about to print.
-var pointerToInspect = regexp.MustCompile(`rabbitonce inspect QUEUE (lists|shows) [^.]*\. ?`)
+// withoutPointerToInspect leaves out the sentences that refer to the list which inspect is about to print.
+func withoutPointerToInspect(advice remedy.Text) (rest remedy.Text) {
+	for _, sentence := range advice.Sentences() {
+		if strings.HasPrefix(sentence.String(), "rabbitonce inspect QUEUE ") {
+			continue
+		}
+		if rest != "" {
+			rest += " "
+		}
+		rest += sentence
+	}
+	return rest
+}
 
 // printNotice prints a problem of the queue, its effect, its remedy and the error behind it, if any.
 func printNotice(c *invocation, queue string, notice status.Notice) {
-	notice.Remedy = pointerToInspect.ReplaceAllString(notice.Remedy, "")
+	notice.Advice = withoutPointerToInspect(notice.Advice)
+	notice.Remedy = notice.Advice.String()
 
 	headline := answer.Escape(answer.Sentence(notice.What))
-	remedy := answer.Escape(c.pasteable(notice.RemedyFor(queue)))
+	remedy := answer.Escape(c.pasteable(notice.AdviceFor(queue)))
 	c.printf("\n%s\n  meanwhile  %s\n  to do      %s\n", headline, notice.Meanwhile, remedy)
 
 	if notice.Said != "" {
@@ -166,7 +178,7 @@ func printNoFailures(c *invocation, state admin.FailuresAnswer) {
 		c.printf("\nThis replica knows of no %smessage that failed or is pending.\n", qualifier)
 	}
 
-	c.printf("Count the queued, delayed and dead-lettered messages: %s\n", c.pasteable("rabbitonce check"))
+	c.printf("Count the queued, delayed and dead-lettered messages: %s\n", c.pasteable("`rabbitonce check`"))
 	c.printf("Other replicas or consumers may also hold messages: rabbitmqctl list_consumers\n")
 }
 

@@ -75,25 +75,12 @@ func (c *invocation) printError(err error) {
 	if c.json && !c.written {
 		_ = answer.PrintJSON(c, answer.Error{Error: err.Error()})
 	}
-	_, _ = fmt.Fprintln(c.stderr, c.pasteable(err.Error()))
+	_, _ = fmt.Fprintln(c.stderr, c.pasteable(remedy.OfError(err)))
 }
 
 // pasteable gives the commands that text suggests the --env-file of this command.
-func (c *invocation) pasteable(text string) string {
-	return remedy.WithEnvFile(text, c.reusableEnvFile())
-}
-
-// pasteableWriter applies [invocation.pasteable] to each write, which must consist of whole lines.
-type pasteableWriter struct {
-	out  io.Writer
-	call *invocation
-}
-
-func (w pasteableWriter) Write(lines []byte) (int, error) {
-	if _, err := io.WriteString(w.out, w.call.pasteable(string(lines))); err != nil {
-		return 0, err
-	}
-	return len(lines), nil
+func (c *invocation) pasteable(text remedy.Text) string {
+	return text.WithEnvFile(c.reusableEnvFile()).String()
 }
 
 // reusableEnvFile returns the path of --env-file, or "" if there is none that can be read again, as with a pipe.

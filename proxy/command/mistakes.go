@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/agnivade/levenshtein"
 	"github.com/spf13/cobra"
@@ -140,7 +141,8 @@ func similarNames(word string, names []string) (similar []string) {
 	letters := len(withoutDashes(word))
 	for typos := 0; typos <= maxTypos && typos*2 <= letters && len(similar) == 0; typos++ {
 		similar = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-			return countTypos(word, strings.ToLower(name)) != typos
+			lengthsAreFar := len(word) > len(name)+maxTypos*utf8.UTFMax // counting takes long for a long word
+			return lengthsAreFar || countTypos(word, strings.ToLower(name)) != typos
 		})
 	}
 	if len(similar) > 0 || letters < shortestCut {

@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,25 +11,42 @@ import (
 
 	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/internal/tools/deadletters"
 )
 
-func TestEveryCommandThatNeedsSettingsGetsTheSettingsFile(t *testing.T) {
-	neverSuggested := []string{"run", "verify", "config", "wait", "healthcheck", "completion", "version"}
-
-	for _, c := range Commands() {
-		line := "rabbitonce " + c.Name
-		must.Equal(t, line, !slices.Contains(neverSuggested, c.Name), remedy.WithEnvFile(line, "shop.env") != line)
-	}
-}
-
-func TestNotesGetTheSettingsFile(t *testing.T) {
-	var notes strings.Builder
-	call := &invocation{envFile: filepath.Join(t.TempDir(), "shop.env"), stderr: &notes}
+func TestOnlyOurOwnCommandsGetTheSettingsFile(t *testing.T) {
+	var out strings.Builder
+	call := &invocation{envFile: filepath.Join(t.TempDir(), "shop.env"), stderr: &out}
 	must.Succeed(t, os.WriteFile(call.envFile, nil, 0o600))
 
-	(&deadLetterCall{invocation: call}).printWarning(deadletters.DelayedNotice)
-	_, _ = fmt.Fprintln(notesWithProgress{call: call}, deadletters.DelayedNotice)
+	call.printError(fmt.Errorf("read: %w", remedy.Errorf("the service said %s: %s", "run `rabbitonce drain`", deadletters.DelayedNotice)))
 
-	must.Equal(t, "completed commands", 2, strings.Count(notes.String(), "rabbitonce --env-file "))
+	must.Contain(t, out.String(), "said run `rabbitonce drain`:", "rabbitonce --env-file "+call.envFile+" check names")
+}
+
+func TestLogHintsGetTheSettingsFile(t *testing.T) {
+	call := &invocation{
+		envFile: filepath.Join(t.TempDir(), "shop.env"),
+		environ: []string{"RABBITMQ_URL=amqp://127.0.0.1", "QUEUES=orders", "FORWARD_URL=http://127.0.0.1", "DEDUP_STORE=memory"},
+	}
+	must.Succeed(t, os.WriteFile(call.envFile, nil, 0o600))
+	cfg, err := call.loadConfig()
+	must.Succeed(t, err)
+
+	var out strings.Builder
+	slog.New(cfg.LogHandler(&out)).Warn("late", "hint", symptom.LateRemedy.ForQueue("orders"), "response", "rabbitonce drain")
+
+	must.Contain(t, out.String(), "rabbitonce --env-file "+call.envFile+" retry-now orders ends", `"response":"rabbitonce drain"`)
+}
+
+func TestAVeryLongWordIsNotComparedWithEveryName(t *testing.T) {
+	word := strings.Repeat("x", 120_000)
+	names := slices.Repeat([]string{"check"}, 100)
+
+	// Each comparison would copy the word.
+	allocations := testing.AllocsPerRun(1, func() { similarNames(word, names) })
+	if int(allocations) >= len(names) {
+		t.Errorf("%v allocations", allocations)
+	}
 }

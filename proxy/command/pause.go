@@ -12,6 +12,7 @@ import (
 
 	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/internal/tools/adminclient"
 	"rabbitonce/proxy/status"
@@ -81,8 +82,8 @@ func pauseOneReplica(ctx context.Context, c *invocation, options replicas.PauseO
 	if !allPausedBy(queue, status.PauseAdmin) { // the request may not have arrived
 		return err
 	}
-	return fmt.Errorf("%w: still %s. The queue stays paused. To resume it: %s",
-		err, waitingForRequests(queue), answer.Command("resume", []string{name}))
+	return remedy.Errorf("%w: still %s. The queue stays paused. To resume it: %s",
+		err, waitingForRequests(queue), remedy.Command("resume", []string{name}))
 }
 
 // allPausedBy reports whether there are queues, and each has a pause for this reason.
@@ -102,12 +103,12 @@ func pauseAllReplicas(ctx context.Context, c *invocation, options replicas.Pause
 		return answer.Usagef("--timeout must not be negative")
 	}
 
-	options.Progress = func(line string) { _, _ = fmt.Fprintln(c.stderr, c.pasteable(line)) }
+	options.Progress = func(line remedy.Text) { _, _ = fmt.Fprintln(c.stderr, c.pasteable(line)) }
 	options.Waiting = func(reasons []string) {
 		if c.screen != nil {
 			c.showProgress("paused; waiting for " + strings.Join(reasons, "; "))
 		} else {
-			options.Progress("the pause is stored; waiting for:\n  " + strings.Join(reasons, "\n  "))
+			options.Progress("the pause is stored; waiting for:\n  " + remedy.Prose(strings.Join(reasons, "\n  ")))
 		}
 	}
 

@@ -21,6 +21,9 @@ import (
 // The returned function removes that line.
 func (c *invocation) useTerminal(stdout, stderr io.Writer) (finish func()) {
 	screen := terminal.Open(stdout, stderr, c.environ)
+	if c.host.Columns > 0 {
+		screen = terminal.Simulate(stdout, c.host.Columns)
+	}
 	if screen == nil || c.json {
 		return func() {}
 	}
@@ -51,7 +54,7 @@ func (c *invocation) showProgress(text string) {
 type notesWithProgress struct{ call *invocation }
 
 func (n notesWithProgress) Write(line []byte) (int, error) {
-	return pasteableWriter{out: n.call.stderr, call: n.call}.Write(line)
+	return n.call.stderr.Write(line)
 }
 
 func (n notesWithProgress) ReportProgress(text string) { n.call.reportProgress(text) }

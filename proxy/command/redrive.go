@@ -6,6 +6,7 @@ import (
 	"flag"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/redrive"
 )
 
@@ -26,6 +27,7 @@ func redriveCommand() Command {
 		Arguments: "QUEUE",
 		Short:     "put the dead letters of a queue back into the queue",
 		Long:      redriveHelp,
+		mentions:  []remedy.Text{"`rabbitonce dead-letters done`"},
 		setup: func(flags *flag.FlagSet) action {
 			options := declareRedriveFlags(flags)
 			return func(ctx context.Context, c *invocation) error { return redriveQueue(ctx, c, options) }
@@ -74,9 +76,6 @@ func redriveQueue(ctx context.Context, c *invocation, options *redrive.Options) 
 	output := &redrive.Output{Out: c, Notes: notesWithProgress{call: c}, JSON: c.json}
 	runErr := redriver.Run(ctx, cfg, output)
 
-	if !c.json { // the summary suggests commands, whereas the list of a dry run quotes the service
-		output.Out = pasteableWriter{out: c, call: c}
-	}
 	printErr := output.Summary(&redriver.Report)
 	return errors.Join(runErr, printErr)
 }

@@ -3,10 +3,10 @@ package command
 import (
 	"context"
 	"flag"
-	"fmt"
 
 	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/status"
 )
@@ -58,7 +58,7 @@ func resumeOneReplica(ctx context.Context, c *invocation, route string) error {
 	}
 
 	if status.FindPause(queue.Paused, status.PauseAllReplicas) != nil {
-		return fmt.Errorf("the queue is still paused on all replicas. To end that pause: %s",
+		return remedy.Errorf("the queue is still paused on all replicas. To end that pause: %s",
 			replicas.ResumeCommand(queue.Name))
 	}
 	return nil

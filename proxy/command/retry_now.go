@@ -11,6 +11,7 @@ import (
 	"rabbitonce/proxy/admin"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/tools/retrynow"
 )
 
@@ -74,13 +75,21 @@ func retryNowInProcess(ctx context.Context, c *invocation, queue string, force b
 	if force {
 		path += "?force=true"
 	}
-	return callAdmin(ctx, c, noTimeout, http.MethodPost, path, nil, func(report retrynow.Report) { printRetryNow(c, &report) })
+
+	commands := retrynow.Commands(c.args[0])
+	err := callAdmin(ctx, c, noTimeout, http.MethodPost, path, nil, func(report retrynow.Report) {
+		for i, note := range report.Notes {
+			report.Notes[i] = remedy.Restore(note.String(), commands...)
+		}
+		printRetryNow(c, &report)
+	})
+	return remedy.MarkError(err, commands...)
 }
 
 func printRetryNow(c *invocation, report *retrynow.Report) {
 	c.printf("queue %s: %s\n", answer.Printable(report.Queue), report.Headline())
 	for _, line := range report.Details() {
-		c.printf("  %s\n", c.pasteable(line))
+		c.printf("  %s\n", line)
 	}
 	c.printNotes(c, report.Notes)
 }

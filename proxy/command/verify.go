@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"io"
+	"fmt"
 	"os"
 	"strings"
 
@@ -110,29 +110,32 @@ func readFileInto(content *[]byte) func(string) error {
 }
 
 func runVerify(ctx context.Context, c *invocation, options verify.Options) error {
-	if c.screen != nil {
-		screen := newVerifyScreen(c.screen)
-		defer screen.finish()
-		c.stdout = screen
-	}
-
-	var progress io.Writer = c
-	if c.json {
-		progress = c.stderr
-	}
-
-	report, err := verify.Run(ctx, options, progress)
+	report, err := verify.Run(ctx, options, c.printVerifyLine)
 	if err != nil {
 		return answer.Usagef("%v", err) // exit code 1 is for flaws alone
 	}
 
-	if err := c.printResult(report, report.Summary()); err != nil && !isClosedOutput(err) {
+	if c.screen != nil {
+		report.ShowSummary(c.screen)
+	} else if err := c.printResult(report, report.Summary()); err != nil && !isClosedOutput(err) {
 		return err
 	}
 	if err := report.Err(); err != nil {
 		return errors.Join(err, errLogged)
 	}
 	return nil
+}
+
+func (c *invocation) printVerifyLine(line verify.Line) (err error) {
+	switch {
+	case c.screen != nil:
+		line.Show(c.screen)
+	case c.json:
+		_, err = fmt.Fprintln(c.stderr, line)
+	default:
+		_, err = fmt.Fprintln(c, line)
+	}
+	return err
 }
 
 func cleanUpAfterVerify(ctx context.Context, c *invocation, options verify.Options) error {

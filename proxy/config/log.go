@@ -5,6 +5,8 @@ import (
 	"io"
 	"log/slog"
 	"strings"
+
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // LogLevel is debug, info, warn or error.
@@ -51,10 +53,25 @@ func (f *LogFormat) EnvDecode(value string) error {
 // LogHandler returns a handler that writes to w in LOG_FORMAT, at the current level.
 func (c *Config) LogHandler(w io.Writer) slog.Handler {
 	options := &slog.HandlerOptions{Level: c.level}
+	if c.EnvFile != "" {
+		options.ReplaceAttr = c.completeCommands
+	}
+
 	if c.LogFormat == "text" {
 		return slog.NewTextHandler(w, options)
 	}
 	return slog.NewJSONHandler(w, options)
+}
+
+// completeCommands adds the process's --env-file to the commands in a hint.
+func (c *Config) completeCommands(_ []string, attr slog.Attr) slog.Attr {
+	if attr.Value.Kind() != slog.KindAny { // Any would allocate
+		return attr
+	}
+	if hint, ok := attr.Value.Any().(remedy.Text); ok {
+		return slog.String(attr.Key, hint.WithEnvFile(c.EnvFile).String())
+	}
+	return attr
 }
 
 // RequestedLogHandler returns a handler for the LOG_FORMAT in environ, even if other settings are invalid.

@@ -10,6 +10,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // locate explains to the operator where the message of a record may be now, and what happens next.
@@ -129,6 +130,21 @@ func deadLetterRemedy(q config.Queue, messageID string, record dedup.Record, inM
 		return "check whether the service processed the message. If so, " + discard + ". If not, " + retry
 	}
 	return "fix the cause, then " + retry
+}
+
+// Commands returns the commands that Where and ToDo can suggest. A record may come from the admin API, as plain text.
+func (r RecordInfo) Commands(q config.Queue) []remedy.Text {
+	commands := []remedy.Text{
+		remedy.Quoted(remedy.Command("inspect", []string{q.Name})),
+		remedy.Quoted(remedy.Command("forget", nil)),
+		remedy.Quoted(remedy.Command("forget", []string{q.Name, printableOr(r.ID, "ID")})),
+	}
+
+	for _, action := range []string{"retry", "done", "discard"} {
+		line := deadLetterCommand("dead-letters "+action, q, r.ID, r.Reason)
+		commands = append(commands, remedy.Quoted(remedy.Shell(line)))
+	}
+	return commands
 }
 
 // explainNoRecord lists the reasons why the store may have no record of a message ID.

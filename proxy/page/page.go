@@ -172,7 +172,7 @@ func (v *view) footer() g.Node {
 		h.P(description),
 		g.If(len(v.queues) > 0, h.P(
 			g.Text("For dead letters and waiting retries, run "),
-			commandCode(remedy.WithEnvFile("rabbitonce console", v.process.EnvFile)),
+			remedyText(remedy.Shell("rabbitonce console").WithEnvFile(v.process.EnvFile)),
 			g.Text(". It prints a link to 127.0.0.1:8088."),
 		)),
 		h.P(

@@ -2,24 +2,14 @@ package page
 
 import (
 	"regexp"
-	"strings"
 
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
-	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/base/remedy"
 )
 
 var (
-	// sentenceBreak matches a full stop, and captures the beginning of the next sentence.
-	sentenceBreak = regexp.MustCompile(`\. ([A-Z]|rabbitonce )`)
-
-	// commandPattern matches a command with its options. Commands without QUEUE are listed, because a sentence can also
-	// begin with "rabbitonce tries".
-	commandPattern = regexp.MustCompile(
-		`rabbitonce (?:[a-z-]+ QUEUE|check|console|create-store|drain|replicas|resume)\b(?: --[a-z-]+(?: [A-Z]+\b)?)*`)
-
 	optionPattern = regexp.MustCompile(`\B--[a-z-]+`)
 	queuePattern  = regexp.MustCompile(`\bQUEUE\b`)
 )
@@ -27,9 +17,8 @@ var (
 // remedySteps says what to do about a notice, one sentence a line. Its commands name the first affected queue.
 func remedySteps(notice noticeGroup, envFile string) g.Node {
 	var steps g.Group
-	lines := sentenceBreak.ReplaceAllString(notice.Remedy, ".\n$1")
-	for sentence := range strings.SplitSeq(lines, "\n") {
-		steps = append(steps, h.Li(remedySentence(sentence, notice.queues[0], envFile)))
+	for _, sentence := range remedy.Restore(notice.Remedy, notice.Advice).Sentences() {
+		steps = append(steps, h.Li(remedyText(sentence.ForQueue(notice.queues[0]).WithEnvFile(envFile))))
 	}
 
 	if notice.Command != "" {
@@ -44,16 +33,16 @@ func remedySteps(notice noticeGroup, envFile string) g.Node {
 	return g.Group{h.P(h.B(g.Text("What to do"))), h.Ul(h.Class("steps"), steps)}
 }
 
-// remedySentence shows a sentence with its commands as code, and with queue in place of QUEUE.
-func remedySentence(sentence, queue, envFile string) g.Node {
-	showCommand := func(command string) g.Node {
-		return commandCode(remedy.WithEnvFile(remedy.ForQueue(command, queue), envFile))
+// remedyText shows a text with its commands as code.
+func remedyText(text remedy.Text) (nodes g.Group) {
+	for _, part := range text.Parts() {
+		if part.IsCommand {
+			nodes = append(nodes, commandCode(part.Plain))
+		} else {
+			nodes = append(nodes, g.Text(part.Plain))
+		}
 	}
-	showProse := func(prose string) g.Node {
-		return g.Text(queuePattern.ReplaceAllLiteralString(prose, answer.ShellQuote(queue)))
-	}
-
-	return markMatches(sentence, commandPattern, showCommand, showProse)
+	return nodes
 }
 
 // commandCode shows a command as code. Each option gets an element, so that no line breaks at its hyphens.

@@ -12,6 +12,7 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/base/logthrottle"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/status"
 )
@@ -148,7 +149,7 @@ func (w *lossWatch) recordLoss(marker dedup.Marker) {
 	}
 
 	w.log.Error("the store lost records: finished messages that arrive again are processed again",
-		"cause", marker.Cause, "noticed", marker.Lost.UTC().Format(time.RFC3339), "hint", "run rabbitonce check")
+		"cause", marker.Cause, "noticed", marker.Lost.UTC().Format(time.RFC3339), "hint", remedy.Text("run `rabbitonce check`"))
 }
 
 func (w *lossWatch) report(s *status.Status) { s.StoreLoss = w.current() }

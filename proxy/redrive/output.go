@@ -21,6 +21,7 @@ type Output struct {
 
 	notesMu   sync.Mutex // guards Notes, because alarms come from the publisher's goroutine
 	hasHeader bool       // the column names of the list are printed
+	envFile   string     // for the commands in the summary
 }
 
 // Summary prints the final report.
@@ -29,7 +30,7 @@ func (o *Output) Summary(r *Report) error {
 		return answer.PrintJSONLine(o.Out, Answer{Summary: r})
 	}
 
-	r.writeText(o.Out)
+	r.writeText(o.Out, o.envFile)
 	return nil
 }
 

@@ -61,6 +61,8 @@ func newRun(q config.Queue, options Options, syntax answer.Syntax) *Redrive {
 // Run redrives over its own connections and completes r.Report. When ctx ends, publishes in flight get a short time to
 // finish.
 func (r *Redrive) Run(ctx context.Context, cfg *config.Config, out *Output) error {
+	out.envFile = cfg.EnvFile
+
 	r.out = out
 	if !r.options.Delete { // the warning is about messages that are put back and fail again
 		r.Report.Warning = policy.ReturnWarning(ctx, cfg, &r.queue)
@@ -108,7 +110,7 @@ func (r *Redrive) runPass(ctx context.Context, cfg *config.Config, pass *reader.
 	}
 
 	if pass.Delayed {
-		r.out.printWarning(reader.DelayedNotice)
+		r.out.printWarning(reader.DelayedNotice.WithEnvFile(r.out.envFile).String())
 	}
 	if r.unsearched > 0 {
 		r.out.printWarning(letter.UnsearchedNotice(r.unsearched))

@@ -103,10 +103,10 @@ func (r *Report) cautions() *letter.Cautions {
 }
 
 // writeText writes the report for a terminal.
-func (r *Report) writeText(w io.Writer) {
+func (r *Report) writeText(w io.Writer, envFile string) {
 	r.writeTotals(w)
 	if !r.isDeletion {
-		for _, note := range r.cautions().Notes(r.Queue) {
+		for _, note := range r.cautions().Notes(r.Queue, envFile) {
 			writeLinef(w, "%s", note)
 		}
 	}

@@ -33,7 +33,7 @@ func fullReport() *Report {
 
 func TestRedriveSummary(t *testing.T) {
 	var text bytes.Buffer
-	fullReport().writeText(&text)
+	fullReport().writeText(&text, "")
 	want := `looked at: 7 of 9 dead letters in orders.dead
 put back to orders: 5 (broker-rejected 1, conflict 1, rejected 1, unknown-outcome 2)
 skipped: 3 (from other queues 1, not selected 2)

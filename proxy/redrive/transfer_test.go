@@ -272,7 +272,7 @@ func TestRedriveDeletes(t *testing.T) {
 	r.bodies.add(republish.DeadLetter{ID: "b", Delivery: &letters[1]}.Replaced(&letters[1]))
 	must.Succeed(t, r.transfer(t.Context(), t.Context()))
 	var text strings.Builder
-	r.Report.writeText(&text)
+	r.Report.writeText(&text, "")
 	if len(p.source) > 0 || len(s.left()) != 3 || s.taken[2].Body != nil || !strings.Contains(text.String(), "\ndeleted: 1 (") {
 		t.Errorf("published %v, left %v:\n%s", p.source, s.left(), &text)
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/rabbit/members"
 )
 
@@ -60,7 +59,7 @@ func ownQueuesDown(s Snapshot) *Notice {
 	notice := &Notice{
 		What:      "a wait queue is down",
 		Meanwhile: "Its retries do not return until it is back, and are not counted. Other messages are processed.",
-		Remedy:    answer.Capitalize(members.DownRemedy) + ".",
+		Advice:    members.DownRemedy.Capitalized() + ".",
 		Said:      strings.Join(outages, "; "),
 	}
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/request/failure"
 )
 
@@ -17,13 +18,17 @@ const DeadLetterRemedy = "rabbitonce console shows them by cause in a browser, w
 	"In a terminal, rabbitonce dead-letters QUEUE does that. " +
 	"If the reason is unknown-outcome, first check whether the service did the work."
 
+func deadLetterAdvice() remedy.Text {
+	return remedy.Restore(DeadLetterRemedy, "`rabbitonce console`", "`rabbitonce dead-letters QUEUE`")
+}
+
 const rejectModeEffect = "The broker sent them to the queue's dead-letter exchange (DEADLETTER_MODE=reject). " +
 	"If it could not route them to a queue, it has dropped them."
 
-const rejectModeRemedy = "rabbitonce inspect QUEUE shows the reasons of this replica's dead letters that have an ID. " +
+const rejectModeRemedy remedy.Text = "`rabbitonce inspect QUEUE` shows the reasons of this replica's dead letters that have an ID. " +
 	"Check that this exchange routes the key QUEUE to a queue: a retried or redriven message has that key. " +
-	"With RABBITMQ_MANAGEMENT_URL, rabbitonce check names a missing binding. " +
-	"Fix the cause, then run rabbitonce redrive QUEUE --from NAME with the name of that queue. " +
+	"With RABBITMQ_MANAGEMENT_URL, `rabbitonce check` names a missing binding. " +
+	"Fix the cause, then run `rabbitonce redrive QUEUE --from NAME` with the name of that queue. " +
 	"If a reason is unknown-outcome, first check whether the service did the work."
 
 // deadLetters returns a notice if the dead-letter queue holds messages. If the depth of that queue is unknown, this
@@ -31,7 +36,7 @@ const rejectModeRemedy = "rabbitonce inspect QUEUE shows the reasons of this rep
 func deadLetters(s Snapshot) *Notice {
 	notice := &Notice{
 		Meanwhile: "The dead-letter queue keeps each message with its reason.",
-		Remedy:    DeadLetterRemedy,
+		Advice:    deadLetterAdvice(),
 	}
 
 	depthKnown := s.DeadLettersWaiting != nil
@@ -52,9 +57,9 @@ func deadLetters(s Snapshot) *Notice {
 	switch {
 	case s.DeadLetterQueue == "": // DEADLETTER_MODE=reject
 		notice.Meanwhile = rejectModeEffect
-		notice.Remedy = rejectModeRemedy
+		notice.Advice = rejectModeRemedy
 	case s.Reasons[dedup.ReasonConflict.String()] > 0:
-		notice.Remedy += " If it is conflict, compare the message with the first that had its ID. " +
+		notice.Advice += " If it is conflict, compare the message with the first that had its ID. " +
 			failure.ConflictAdvice + "."
 	}
 	return notice

@@ -6,15 +6,16 @@ import (
 	"time"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/request/failure"
 )
 
 // The conditions in this file are messages that fail or hang.
 
-const brakeCommands = " rabbitonce inspect QUEUE lists the failures with the service's responses. " +
-	"After the fix, rabbitonce retry-now QUEUE ends the pause on all replicas. " +
+const brakeCommands remedy.Text = " `rabbitonce inspect QUEUE` lists the failures with the service's responses. " +
+	"After the fix, `rabbitonce retry-now QUEUE` ends the pause on all replicas. " +
 	"If the messages themselves are at fault and may be dead-lettered, " +
-	"rabbitonce resume QUEUE --release-brake lets them pass."
+	"`rabbitonce resume QUEUE --release-brake` lets them pass."
 
 const brakeEffect = "One message is tried at a time, with pauses of up to 5 minutes. " +
 	"Each can still become a dead letter, unless you pause the queue. " +
@@ -49,7 +50,7 @@ func brakeOn(s Snapshot) *Notice {
 		What:      "the brake is on: too many messages failed in a row",
 		Cause:     cause,
 		Meanwhile: brakeEffect,
-		Remedy:    answer.Sentence(brake.Hint) + brakeCommands,
+		Advice:    remedy.Prose(answer.Sentence(brake.Hint)) + brakeCommands,
 		Said:      details,
 		Since:     brake.Since,
 	}
@@ -85,13 +86,13 @@ func unclaimableMessages(s Snapshot) *Notice {
 		What: "messages cannot be claimed",
 		Meanwhile: "Their keys in the store hold another program's data. They are retried every 30 seconds. " +
 			"Other messages are processed.",
-		Remedy: "rabbitonce inspect QUEUE lists them. " +
+		Advice: "`rabbitonce inspect QUEUE` lists them. " +
 			"Find the program that writes under the same DEDUP_PREFIX, then delete the keys.",
 	}
 }
 
-const hangingRemedy = "Check the service for a lock, a full pool or a slow database. " +
-	"rabbitonce inspect QUEUE lists the requests in flight. " +
+const hangingRemedy remedy.Text = "Check the service for a lock, a full pool or a slow database. " +
+	"`rabbitonce inspect QUEUE` lists the requests in flight. " +
 	"If the work really takes this long, increase FORWARD_CONCURRENCY."
 
 // hangingRequests returns a notice if a request has long been unanswered, other messages wait, and none succeeds.
@@ -107,14 +108,14 @@ func hangingRequests(s Snapshot) *Notice {
 		What: "the service accepts requests but does not answer them",
 		Meanwhile: "Other messages wait for a free slot. " +
 			"A request times out after FORWARD_TIMEOUT, and its outcome is then unknown.",
-		Remedy: hangingRemedy,
+		Advice: hangingRemedy,
 		Since:  *s.Oldest,
 	}
 }
 
 func (s Snapshot) succeededInLastMinute() bool { return s.Recent.Rates[TallyDone] > 0 }
 
-const retriesRemedy = "rabbitonce inspect QUEUE lists them with their reasons. " +
+const retriesRemedy remedy.Text = "`rabbitonce inspect QUEUE` lists them with their reasons. " +
 	"If the service failed or deferred them (5xx, 429, 503), " +
 	"check its log. Messages of a killed replica are retried automatically after the request timeout."
 
@@ -132,7 +133,7 @@ func onlyRetries(s Snapshot) *Notice {
 	notice := &Notice{
 		What:      "no message succeeded in the last minute, and messages wait for their next attempt",
 		Meanwhile: "Each message is retried with growing pauses.",
-		Remedy:    retriesRemedy,
+		Advice:    retriesRemedy,
 	}
 
 	willBeRetried := func(f RecentFailure) bool { return f.Next != nil && !f.Failure.Scheduled }

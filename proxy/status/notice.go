@@ -52,11 +52,23 @@ type Notice struct {
 	Command   string    `json:"command,omitempty"` // a shell command that the remedy introduces
 	Said      string    `json:"said,omitempty"`    // the error from the broker, the store or the service
 	Since     time.Time `json:"since,omitzero"`
+
+	// Advice is Remedy with its commands marked. A condition that has commands sets only Advice.
+	Advice remedy.Text `json:"-"`
 }
 
 // RemedyFor returns the remedy with the queue's name, quoted for a shell, in its commands.
 func (n Notice) RemedyFor(queue string) string {
-	return strings.TrimSpace(remedy.ForQueue(n.Remedy, queue) + " " + n.Command)
+	return strings.TrimSpace(n.AdviceFor(queue).String())
+}
+
+// AdviceFor is RemedyFor with the commands marked.
+func (n Notice) AdviceFor(queue string) remedy.Text {
+	advice := remedy.Restore(n.Remedy, n.Advice, deadLetterAdvice()).ForQueue(queue)
+	if n.Command != "" {
+		advice += " " + remedy.Shell(n.Command)
+	}
+	return advice
 }
 
 // Condition is one way in which a queue does not work normally.
@@ -122,6 +134,8 @@ func Notices(s Snapshot) []Notice {
 		}
 		notice.Name = condition.Name
 		notice.Severity = cmp.Or(notice.Severity, condition.severity)
+		notice.Advice = cmp.Or(notice.Advice, remedy.Prose(notice.Remedy))
+		notice.Remedy = notice.Advice.String()
 
 		// The notices of a stopped queue say that messages wait in it, which is untrue if the queue is missing.
 		// The broker's notice has its own text for that case.

@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // The conditions in this file are dependencies that are down.
@@ -45,7 +46,7 @@ func consumerDown(s Snapshot) *Notice {
 	notice := Notice{
 		What:      reason.What,
 		Meanwhile: cmp.Or(reason.Meanwhile, defaultMeanwhile),
-		Remedy:    reason.Remedy,
+		Advice:    remedy.Restore(reason.Remedy, "`rabbitonce resume QUEUE`"),
 	}
 	if s.queueIsMissing() {
 		notice.Command = createQueueCommand(s)
@@ -146,8 +147,8 @@ func workQueueDown(s Snapshot) *Notice {
 		What: "the work queue is not consumed",
 		Meanwhile: "Jobs run and their reports are recorded. Their retries and dead letters can be 30 minutes late. " +
 			"Nothing is lost.",
-		Remedy: "The broker's error names the cause: a permission, or a queue of that name with other arguments. " +
-			"Run rabbitonce check.",
+		Advice: "The broker's error names the cause: a permission, or a queue of that name with other arguments. " +
+			"Run `rabbitonce check`.",
 	})
 }
 

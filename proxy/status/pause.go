@@ -29,16 +29,19 @@ const (
 )
 
 // pauseTexts describes each PauseReason.
-var pauseTexts = [...]struct{ name, what, remedy string }{
+var pauseTexts = [...]struct {
+	name, what string
+	remedy     remedy.Text
+}{
 	PauseAdmin: {
 		name:   "admin",
 		what:   "an operator paused the queue with rabbitonce pause",
-		remedy: "run rabbitonce resume QUEUE",
+		remedy: "run `rabbitonce resume QUEUE`",
 	},
 	PauseDrain: {
 		name:   "drain",
 		what:   "an operator drained the process with rabbitonce drain",
-		remedy: "run rabbitonce drain --undo, or rabbitonce resume QUEUE",
+		remedy: "run `rabbitonce drain --undo`, or `rabbitonce resume QUEUE`",
 	},
 	PausePreStop: {
 		name:   "pre-stop",
@@ -48,7 +51,7 @@ var pauseTexts = [...]struct{ name, what, remedy string }{
 	PauseAllReplicas: {
 		name:   "all-replicas",
 		what:   "paused on all replicas",
-		remedy: "if the pause is no longer needed, run rabbitonce resume QUEUE --all-replicas",
+		remedy: "if the pause is no longer needed, run `rabbitonce resume QUEUE --all-replicas`",
 	},
 }
 
@@ -61,7 +64,7 @@ func (r PauseReason) String() string { return pauseTexts[r].name }
 func PausedText(queue string, reasons []PauseReason) string {
 	var parts []string
 	for _, reason := range reasons {
-		advice := remedy.ForQueue(pauseTexts[reason].remedy, queue)
+		advice := pauseTexts[reason].remedy.ForQueue(queue)
 		parts = append(parts, fmt.Sprintf("paused (%s): %s", reason, advice))
 	}
 	return strings.Join(parts, "; ")
@@ -81,7 +84,7 @@ func pausedOnRequest(s Snapshot) *Notice {
 	pause := s.Paused[0]
 	notice := &Notice{
 		Meanwhile: "Requests in flight finish and are recorded. All other messages stay in the queue or go to other replicas.",
-		Remedy:    "If the pause is no longer needed, run rabbitonce resume QUEUE or restart the process.",
+		Advice:    "If the pause is no longer needed, run `rabbitonce resume QUEUE` or restart the process.",
 		Since:     pause.Since,
 	}
 	for _, text := range pauseTexts {
@@ -92,7 +95,7 @@ func pausedOnRequest(s Snapshot) *Notice {
 
 	switch pause.Why {
 	case PauseDrain.String():
-		notice.Remedy = "If the pause is no longer needed, " + pauseTexts[PauseDrain].remedy + "."
+		notice.Advice = "If the pause is no longer needed, " + pauseTexts[PauseDrain].remedy + "."
 	case PausePreStop.String():
 		notice.Meanwhile += " The queue resumes by itself when the service is back, or after 5 minutes."
 	}

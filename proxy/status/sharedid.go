@@ -12,15 +12,15 @@ func sharedIDs(s Snapshot) *Notice {
 		return nil
 	}
 
-	remedy := report.Remedy()
+	advice := report.Advice()
 	if report.OtherBody > 0 && report.Cure == "" {
-		remedy += " If a publisher reuses its IDs after a restore, follow docs/3-run/replays.md instead."
+		advice += " If a publisher reuses its IDs after a restore, follow docs/3-run/replays.md instead."
 	}
 
 	return &Notice{
 		What:      "different messages share an ID",
 		Meanwhile: report.Effect(),
-		Remedy:    remedy,
+		Advice:    advice,
 		Said: fmt.Sprintf("%d with another body and %d with only another routing key or type since the start, the last at %s",
 			report.OtherBody, report.OtherKind, Clock(report.Last)),
 	}

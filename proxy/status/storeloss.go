@@ -3,6 +3,8 @@ package status
 import (
 	"cmp"
 	"time"
+
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // StoreLoss is the latest time that the store was found to have lost records.
@@ -15,8 +17,8 @@ type StoreLoss struct {
 // problems for days.
 const storeLossShownFor = time.Hour
 
-const storeLossRemedy = "Unless the service stores each Idempotency-Key, " +
-	"avoid replays and look for work that was done twice. For settings that prevent a loss, run rabbitonce check."
+const storeLossRemedy remedy.Text = "Unless the service stores each Idempotency-Key, " +
+	"avoid replays and look for work that was done twice. For settings that prevent a loss, run `rabbitonce check`."
 
 // storeLostRecords returns a notice if the store has lost records within storeLossShownFor.
 func storeLostRecords(s Snapshot) *Notice {
@@ -41,7 +43,7 @@ func storeLostRecords(s Snapshot) *Notice {
 		Meanwhile: "A message that was done before " + Clock(s.StoreLoss.At) + " can be sent again if it arrives again, " +
 			"and is not flagged. " +
 			"This notice ends an hour after the loss.",
-		Remedy: cause + storeLossRemedy,
+		Advice: remedy.Prose(cause) + storeLossRemedy,
 		Since:  s.StoreLoss.At,
 	}
 }

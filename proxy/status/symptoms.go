@@ -24,7 +24,7 @@ func workIsLate(s Snapshot) *Notice {
 		What: "work is late",
 		Meanwhile: "Messages are still unfinished 5 minutes after their first attempt. " +
 			"They are retried until they succeed or become dead letters.",
-		Remedy: symptom.LateRemedy,
+		Advice: symptom.LateRemedy,
 		Said:   count + ", unfinished for up to " + format.Duration(s.Symptoms.Lateness()),
 	}
 }
@@ -40,7 +40,7 @@ func mostRequestsFail(s Snapshot) *Notice {
 		What: "most requests fail",
 		Meanwhile: "A failed message is retried with growing pauses, and dead-lettered after RETRY_MAX_ATTEMPTS. " +
 			"A deferred one is retried until RETRY_MAX_AGE.",
-		Remedy: symptom.FailureRemedy,
+		Advice: symptom.FailureRemedy,
 		Said: fmt.Sprintf("%d failed and %d succeeded in the last %s",
 			s.Symptoms.Failed, s.Symptoms.Succeeded, format.Duration(s.Symptoms.Period())),
 	}
@@ -58,7 +58,7 @@ func slowFailures(s Snapshot) *Notice {
 	return &Notice{
 		What:      "slow failures occupy the slots",
 		Meanwhile: "Good messages wait for a free slot, behind requests that hang or fail late.",
-		Remedy: "rabbitonce inspect QUEUE lists the requests in flight. Until they are fixed, raise FORWARD_CONCURRENCY, " +
+		Advice: "`rabbitonce inspect QUEUE` lists the requests in flight. Until they are fixed, raise FORWARD_CONCURRENCY, " +
 			"or make them fail sooner: shorten the service's own time limit, and keep FORWARD_TIMEOUT just above it.",
 		Said: fmt.Sprintf("they took %.0f%% of the slots' time in the last 3 minutes", 100*s.Symptoms.SlowFailureRatio),
 	}

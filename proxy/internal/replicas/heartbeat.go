@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/status"
 )
 
@@ -317,5 +318,5 @@ func (h *heartbeat) report(err error) {
 	if h.opts.StoreOptional {
 		effect = "this replica may miss a pause of all replicas"
 	}
-	h.opts.Warnings.Warn(failing, "error", err.Error(), "effect", effect, "hint", "run rabbitonce check")
+	h.opts.Warnings.Warn(failing, "error", err.Error(), "effect", effect, "hint", remedy.Text("run `rabbitonce check`"))
 }

@@ -11,6 +11,7 @@ import (
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/rabbit/tempconn"
 )
 
@@ -64,7 +65,7 @@ func (o *Operator) list(ctx context.Context, isCurrent func(row) bool) (*Report,
 
 	report := o.newReport(found)
 	if countErr != nil {
-		report.Notes = []string{"the broker's consumers could not be counted: " + countErr.Error()}
+		report.Notes = []remedy.Text{remedy.Prose("the broker's consumers could not be counted: " + countErr.Error())}
 	} else {
 		report.OtherConsumers = &others
 	}

@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/rabbit/policy"
 )
 
 // OthersRemedy says what to do about consumers that are not registered in the store.
-const OthersRemedy = "identify them with rabbitmqctl list_consumers. Older versions register after their upgrade. " +
+const OthersRemedy remedy.Text = "identify them with `rabbitmqctl list_consumers`. Older versions register after their upgrade. " +
 	"If they are replicas of this version, give all the same store, DEDUP_PREFIX and DEDUP_CONSUMER, " +
 	"or duplicates are processed twice"
 
@@ -22,10 +22,10 @@ const unlistedNote = "replicas of versions without the command \"replicas\" are 
 
 // disobeyingText says how to stop the consumers that do not obey a pause. The broker no longer counts a consumer that
 // is finishing its work, so the operator has to wait for that work.
-func disobeyingText(queue string, others int) string {
-	return fmt.Sprintf("%d other consumer(s) do not obey it, and this command cannot see their work in flight. "+
+func disobeyingText(queue string, others int) remedy.Text {
+	return remedy.Sprintf("%d other consumer(s) do not obey it, and this command cannot see their work in flight. "+
 		"Stop each and wait until it has exited, or run this beside each older replica: %s",
-		others, answer.Command("pause", []string{queue}, "--wait"))
+		others, remedy.Command("pause", []string{queue}, "--wait"))
 }
 
 // OthersText describes the consumers that are not registered in the store.
@@ -34,16 +34,21 @@ func OthersText(others int) string {
 		"older versions, replicas with another store, or other programs", others)
 }
 
+// PauseCommand returns the command that pauses all replicas.
+func PauseCommand(queue string) remedy.Text {
+	return remedy.Command("pause", []string{queue}, "--all-replicas")
+}
+
 // ResumeCommand returns the command that ends the pause of all replicas.
-func ResumeCommand(queue string) string {
-	return answer.Command("resume", []string{queue}, "--all-replicas")
+func ResumeCommand(queue string) remedy.Text {
+	return remedy.Command("resume", []string{queue}, "--all-replicas")
 }
 
 // rowNotes says what a list of replicas leaves out. others counts the broker's consumers that have no row.
-func rowNotes(found reading, others int) []string {
-	notes := []string{unlistedNote}
+func rowNotes(found reading, others int) []remedy.Text {
+	notes := []remedy.Text{unlistedNote}
 	if others > 0 {
-		notes = []string{OthersText(others), OthersRemedy}
+		notes = []remedy.Text{remedy.Prose(OthersText(others)), OthersRemedy}
 	}
 
 	if len(found.rows) == 0 {
@@ -60,7 +65,7 @@ func rowNotes(found reading, others int) []string {
 	for _, row := range found.rows {
 		unanswered += row.unanswered
 	}
-	return append(notes, unansweredNotes(unanswered)...)
+	return append(notes, remedy.RestoreAll(unansweredNotes(unanswered))...)
 }
 
 // unansweredNotes warns of requests that are no longer counted as in flight, if there are any.
@@ -117,7 +122,7 @@ func (m *Member) LocalPauseNotes() []string {
 		scope += fmt.Sprintf("; %d other replica(s) continue", continuing)
 	}
 	if m.opts.Cfg.Dedup.Store != dedup.StoreMemory {
-		scope += ". For a lasting pause: " + answer.Command("pause", []string{m.opts.Queue.Name}, "--all-replicas")
+		scope += ". For a lasting pause: " + PauseCommand(m.opts.Queue.Name).String()
 	}
 
 	return []string{scope, clocksNote(m.opts.Queue, time.Now())}

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/status"
 )
 
@@ -39,9 +39,9 @@ type Report struct {
 	Pause    *status.Pause    `json:"pause"` // nil unless all replicas are paused
 	Replicas []status.Replica `json:"replicas"`
 	// OtherConsumers counts the broker's consumers that belong to none of Replicas. It is nil if they were not counted.
-	OtherConsumers *int     `json:"other_consumers"`
-	Drained        bool     `json:"drained,omitempty"` // --wait has succeeded
-	Notes          []string `json:"notes,omitempty"`
+	OtherConsumers *int          `json:"other_consumers"`
+	Drained        bool          `json:"drained,omitempty"` // --wait has succeeded
+	Notes          []remedy.Text `json:"notes,omitempty"`
 
 	Now time.Time `json:"-"` // by the store's clock
 }
@@ -74,7 +74,7 @@ type PauseOptions struct {
 	Wait    bool
 	Timeout time.Duration // of the wait; 0 for no limit
 
-	Progress func(line string)      // gets the notes that cannot wait for the report; may be nil
+	Progress func(line remedy.Text) // gets the notes that cannot wait for the report; may be nil
 	Waiting  func(reasons []string) // is told whenever the wait is waiting for something else; may be nil
 }
 
@@ -109,14 +109,14 @@ func (o *Operator) Pause(ctx context.Context, opts PauseOptions) (*Report, error
 
 	if report == nil && opts.Progress != nil { // the pause stays, and so do its risks
 		for _, note := range slices.Concat(risks.losses, risks.cautions) {
-			opts.Progress(note)
+			opts.Progress(remedy.Prose(note))
 		}
 	}
 	if report != nil {
-		report.Notes = append(report.Notes, risks.losses...)
-		report.Notes = append(report.Notes, risks.cautions...)
-		report.Notes = append(report.Notes, clocksNote(o.queue, stored.pause.since))
-		report.Notes = append(report.Notes, continuingNotes(o.cfg, o.queue)...)
+		clocks := []string{clocksNote(o.queue, stored.pause.since)}
+		for _, note := range slices.Concat(risks.losses, risks.cautions, clocks, continuingNotes(o.cfg, o.queue)) {
+			report.Notes = append(report.Notes, remedy.Prose(note))
+		}
 	}
 	if err != nil && !errors.Is(err, errPauseChanged) {
 		return report, fmt.Errorf("the pause is stored, but %w", err)
@@ -190,7 +190,7 @@ func (r reading) hasLaggingRow() bool {
 }
 
 // resumeNotes says whether the replicas have resumed, and that the command does not end the brake's pause.
-func (o *Operator) resumeNotes(found reading) (notes []string) {
+func (o *Operator) resumeNotes(found reading) (notes []remedy.Text) {
 	isPaused := func(r row) bool { return r.activity.State == Paused || r.activity.State == Pausing }
 
 	switch {
@@ -198,7 +198,7 @@ func (o *Operator) resumeNotes(found reading) (notes []string) {
 		notes = append(notes, "replicas that this pause has stopped resume within a few seconds, unless they have a pause of their own")
 	case slices.ContainsFunc(found.liveRows(), isPaused):
 		notes = append(notes, "a replica that is still paused has a pause of its own. To end that, run this beside it: "+
-			answer.Command("resume", []string{o.queue.Name}))
+			remedy.Command("resume", []string{o.queue.Name}))
 	default:
 		notes = append(notes, "every running replica has seen that the pause is over")
 	}

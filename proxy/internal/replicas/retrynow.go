@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/status"
 )
 
@@ -23,7 +23,7 @@ const (
 )
 
 // RetryNowCommand returns the command that ends the brake's pause and the waits of retries, on all replicas.
-func RetryNowCommand(queue string) string { return answer.Command("retry-now", []string{queue}) }
+func RetryNowCommand(queue string) remedy.Text { return remedy.Command("retry-now", []string{queue}) }
 
 // parseRetryRequest returns the number of the latest request, or 0 for a missing or unreadable memo. The numbers grow.
 func parseRetryRequest(text string) int64 {

@@ -9,6 +9,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/jobs"
 )
 
@@ -59,7 +60,7 @@ func (w *waiter) run(ctx context.Context) (*Report, error) {
 	case report.OtherConsumers == nil:
 		return report, errors.New("consumers that do not obey it cannot be ruled out. Repeat the command when the broker answers")
 	case *report.OtherConsumers > 0:
-		return report, fmt.Errorf("%s\nThen repeat this command", disobeyingText(w.operator.queue.Name, *report.OtherConsumers))
+		return report, remedy.Errorf("%s\nThen repeat this command", disobeyingText(w.operator.queue.Name, *report.OtherConsumers))
 	}
 
 	report.Drained = true
@@ -162,8 +163,8 @@ func (w *waiter) readUnchanged(ctx context.Context) (found reading, lastLoss tim
 	case membersRecreated || pauseRolledBack || marker.Lost.After(w.stored.now):
 		err = fmt.Errorf("%w: the store lost data during the wait. Repeat the command", errPauseChanged)
 	case found.pauseText != w.stored.pauseText:
-		err = fmt.Errorf("%w: another pause or resume has replaced it. See %s",
-			errPauseChanged, answer.Command("replicas", []string{o.queue.Name}))
+		err = remedy.Errorf("%w: another pause or resume has replaced it. See %s",
+			errPauseChanged, remedy.Command("replicas", []string{o.queue.Name}))
 	case !found.pause.holdsAt(found.now):
 		err = fmt.Errorf("%w: --for ran out during the wait. Repeat the command with a longer time", errPauseChanged)
 	}

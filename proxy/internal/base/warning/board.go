@@ -29,6 +29,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // maxStanding limits the warnings with one message. Rows of the outbox can have any number of header names.
@@ -89,7 +91,7 @@ func Replace[P ~problem](b *Board, message string, problems []P) {
 	found := map[string]bool{}
 	for _, p := range problems {
 		found[problem(p).Cause] = true
-		b.Warn(message, "problem", problem(p).Cause, "hint", problem(p).Remedy)
+		b.Warn(message, "problem", problem(p).Cause, "hint", remedy.OfStore(problem(p).Remedy))
 	}
 
 	b.mu.Lock()

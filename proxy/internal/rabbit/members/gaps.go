@@ -8,6 +8,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // versionVoterOption is the broker.VersionNumber from which the commands here pass --membership.
@@ -18,7 +19,7 @@ type Gap struct {
 	Queue  string
 	Key    string // "members" or "stopped-members"
 	What   string
-	Remedy string
+	Remedy remedy.Text
 }
 
 // OwnQueues lists the queues that rabbitonce declares for a source queue.
@@ -80,7 +81,7 @@ type commands struct {
 	version int
 }
 
-func (c commands) grow(nodes []string) string {
+func (c commands) grow(nodes []string) remedy.Text {
 	var steps []string
 	for _, node := range nodes {
 		step := fmt.Sprintf("rabbitmq-queues grow %s all --vhost-pattern %s --queue-pattern %s", answer.ShellQuote(node),
@@ -92,15 +93,15 @@ func (c commands) grow(nodes []string) string {
 		}
 		steps = append(steps, step)
 	}
-	return strings.Join(steps, " && ")
+	return remedy.Shell(strings.Join(steps, " && "))
 }
 
-func (c commands) replace(nodes []string) string {
+func (c commands) replace(nodes []string) remedy.Text {
 	var steps []string
 	for _, node := range nodes {
 		arguments := fmt.Sprintf("--vhost %s -- %s %s",
 			answer.ShellQuote(c.vhost), answer.ShellQuote(c.queue), answer.ShellQuote(node))
 		steps = append(steps, "rabbitmq-queues delete_member "+arguments, "rabbitmq-queues add_member "+arguments)
 	}
-	return strings.Join(steps, " && ")
+	return remedy.Shell(strings.Join(steps, " && "))
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // Queue is a queue as the management API describes it (format in rabbit_quorum_queue.erl).
@@ -119,6 +120,6 @@ func (r Reading) IsUnreplicatedAndUp() bool {
 }
 
 // DownRemedy says what to do about a queue that is down.
-const DownRemedy = "bring the broker's nodes back, and do not delete the queue: it still holds its messages. " +
+const DownRemedy remedy.Text = "bring the broker's nodes back, and do not delete the queue: it still holds its messages. " +
 	"A node that is still starting counts as down. " +
-	"If all nodes run, rabbitmq-diagnostics cluster_status shows which of them are cut off"
+	"If all nodes run, `rabbitmq-diagnostics cluster_status` shows which of them are cut off"

@@ -3,6 +3,8 @@ package policy
 import (
 	"fmt"
 	"slices"
+
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // checkCatchAll warns if dead letters that were retried end up only in a catch-all queue, such as an audit queue.
@@ -42,9 +44,9 @@ func (f *dangerFinder) reportCatchAll(exchange string, followed, missed []bindin
 
 	effect := fmt.Sprintf("%s, which the exchange %s routes only to %s, so its dead letter misses %s",
 		describeReturnKey(f.queue.Name), exchange, reached, wanted)
-	remedy := fmt.Sprintf("bind %s to the exchange %s with the routing key %q, and keep its other bindings. "+
+	advice := remedy.Sprintf("bind %s to the exchange %s with the routing key %q, and keep its other bindings. "+
 		"If these dead letters belong only in %s, bind that instead", wanted, exchange, f.queue.Name, reached)
-	f.warn(f.queue.exchangeSetting(), effect, remedy)
+	f.warn(f.queue.exchangeSetting(), effect, advice)
 }
 
 // followedBy returns the bindings that a dead letter with this routing key follows.

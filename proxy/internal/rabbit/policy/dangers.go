@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // role is what a queue is to the process.
@@ -233,7 +234,7 @@ func (f *dangerFinder) warnOfDeclaration(key, howToDeclare, what string) {
 		Queue:  f.queue.Name,
 		Key:    key,
 		What:   what,
-		Remedy: f.adviseRedeclaring() + howToDeclare,
+		Remedy: f.adviseRedeclaring() + remedy.Prose(howToDeclare),
 	})
 }
 
@@ -262,7 +263,7 @@ func (f *dangerFinder) cannotRefresh() bool {
 }
 
 // warn adds a danger that forbids nothing.
-func (f *dangerFinder) warn(cause setting, effect, remedy string) {
+func (f *dangerFinder) warn(cause setting, effect string, remedy remedy.Text) {
 	f.found = append(f.found, f.newDanger(cause, effect, remedy))
 }
 
@@ -281,7 +282,7 @@ func (f *dangerFinder) refuse(danger Danger, use Use, meanwhile string) {
 }
 
 // newDanger returns a danger whose text describes the setting that causes it, and then the effect.
-func (f *dangerFinder) newDanger(cause setting, effect, remedy string) Danger {
+func (f *dangerFinder) newDanger(cause setting, effect string, remedy remedy.Text) Danger {
 	danger := Danger{
 		Queue:  f.queue.Name,
 		Key:    cause.key,

@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // After a wait, these headers name the wait queue, the reason "expired" and the default exchange.
@@ -71,9 +72,9 @@ func (f *dangerFinder) checkFirstDeathAt(exchange string, cfg *config.Queue) {
 
 	effect := fmt.Sprintf("the exchange %s is bound by x-first-death-* or %s, which change once a message has waited, "+
 		"so the broker can drop its dead letter", exchange, lastDeathExchange)
-	remedy := fmt.Sprintf(bindWaitQueuesFormat,
+	advice := remedy.Sprintf(bindWaitQueuesFormat,
 		f.nameDestinations(usualBindings), exchange, quoteAll(unboundWaitQueues, ", "), firstDeathQueue)
-	f.warn(f.queue.exchangeSetting(), effect, remedy)
+	f.warn(f.queue.exchangeSetting(), effect, advice)
 }
 
 // matchedWithoutRetry returns those bindings of a headers exchange that select a message which was rejected from the

@@ -9,6 +9,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // Only one policy applies to a queue, so a second one would replace the user's. A remedy therefore prints the policy in
@@ -28,7 +29,7 @@ const recreate = "change any consumer or publisher that declares it, delete it, 
 const oneAtATime = ", and check again before you change another key: "
 
 // adviseRedeclaring returns the start of the advice to declare the queue again. The caller appends what to change.
-func (f *dangerFinder) adviseRedeclaring() string {
+func (f *dangerFinder) adviseRedeclaring() remedy.Text {
 	if f.role == roleDeadLetters || f.role == roleDestination {
 		return "deleting the queue deletes its dead letters, so stop what sends them and export them first. Then " + recreate
 	}
@@ -37,7 +38,7 @@ func (f *dangerFinder) adviseRedeclaring() string {
 
 // adviseOwnPolicy returns the remedy for a setting in a policy that other queues may share. difference says how the
 // queue's own policy must differ from the shared policy.
-func (f *dangerFinder) adviseOwnPolicy(s setting, difference string) string {
+func (f *dangerFinder) adviseOwnPolicy(s setting, difference string) remedy.Text {
 	// Our own quorum queues need no policy, so it is enough to exclude them from the policy that sets the key.
 	isOurQueue := f.role == roleWait || f.role == roleDeadLetters
 	needsNoPolicy := isOurQueue && f.queue.Type == broker.TypeQuorum
@@ -45,21 +46,21 @@ func (f *dangerFinder) adviseOwnPolicy(s setting, difference string) string {
 		return f.adviseNarrowing()
 	}
 
-	return fmt.Sprintf("leave the shared policy as it is, and add a copy of %s with the pattern %s, "+
+	return remedy.Sprintf("leave the shared policy as it is, and add a copy of %s with the pattern %s, "+
 		"a higher priority and %s",
 		s.policy.title(), broker.Pattern([]string{f.queue.Name}), difference)
 }
 
 // adviseNarrowing returns the advice to exclude the queue from a shared policy.
-func (f *dangerFinder) adviseNarrowing() string {
+func (f *dangerFinder) adviseNarrowing() remedy.Text {
 	return "keep the policy's keys, on which other queues may depend, and " +
-		"narrow its pattern so that it leaves out " + f.queue.Name + " and still matches the others. Then check again"
+		"narrow its pattern so that it leaves out " + remedy.Prose(f.queue.Name) + " and still matches the others. Then check again"
 }
 
 // adviseRemoving returns the advice to remove a setting from the argument or the policy that it comes from.
-func (f *dangerFinder) adviseRemoving(s setting) string {
+func (f *dangerFinder) adviseRemoving(s setting) remedy.Text {
 	if s.policy == nil {
-		return f.adviseRedeclaring() + "without x-" + s.key
+		return f.adviseRedeclaring() + "without x-" + remedy.Prose(s.key)
 	}
 
 	otherKeys := maps.Clone(s.policy.Definition)
@@ -79,7 +80,7 @@ func (f *dangerFinder) adviseRemoving(s setting) string {
 
 // adviseDeleting returns the advice to delete a policy whose only key is dangerous. It includes the command only if no
 // other policy could take the deleted policy's place.
-func (f *dangerFinder) adviseDeleting(policy *Policy) string {
+func (f *dangerFinder) adviseDeleting(policy *Policy) remedy.Text {
 	sameKind := f.reading.policies
 	if policy.kind == operatorPolicy {
 		sameKind = f.reading.operatorPolicies
@@ -96,9 +97,9 @@ func (f *dangerFinder) adviseDeleting(policy *Policy) string {
 }
 
 // adviseChanging returns the advice to give a setting another value, in the argument or the policy that it comes from.
-func (f *dangerFinder) adviseChanging(s setting, value any) string {
+func (f *dangerFinder) adviseChanging(s setting, value any) remedy.Text {
 	if s.policy == nil {
-		return fmt.Sprintf("%swith x-%s %v", f.adviseRedeclaring(), s.key, value)
+		return remedy.Sprintf("%swith x-%s %v", f.adviseRedeclaring(), s.key, value)
 	}
 	if !s.policy.isOnlyFor(f.queue.Name) {
 		return f.adviseOwnPolicy(s, fmt.Sprintf("%s %v", s.key, value))
@@ -106,20 +107,20 @@ func (f *dangerFinder) adviseChanging(s setting, value any) string {
 
 	definition := maps.Clone(s.policy.Definition)
 	definition[s.key] = value
-	return fmt.Sprintf("set %s to %v in the policy%s%s", s.key, value, oneAtATime, s.policy.setCommand(f.vhost, definition))
+	return remedy.Sprintf("set %s to %v in the policy%s%s", s.key, value, oneAtATime, s.policy.setCommand(f.vhost, definition))
 }
 
 // adviseHigherDeliveryLimit returns the advice to raise a delivery limit. In a policy the key is changed and not
 // removed, because without the key that policy would start to apply to classic queues.
-func (f *dangerFinder) adviseHigherDeliveryLimit(s setting) string {
+func (f *dangerFinder) adviseHigherDeliveryLimit(s setting) remedy.Text {
 	if s.policy == nil {
-		return fmt.Sprintf("%swithout x-%s, or with %d or more", Redeclare, s.key, broker.ArrivalLimit)
+		return remedy.Sprintf("%swithout x-%s, or with %d or more", Redeclare, s.key, broker.ArrivalLimit)
 	}
 	return f.adviseChanging(s, defaultDeliveryLimit)
 }
 
 // adviseNoDeliveryLimit returns the advice to lift a delivery limit, which depends on where the limit comes from.
-func (f *dangerFinder) adviseNoDeliveryLimit(limit setting) string {
+func (f *dangerFinder) adviseNoDeliveryLimit(limit setting) remedy.Text {
 	switch {
 	case limit.policy != nil && f.queue.version < version4: // RabbitMQ 3 has no value for "unlimited"
 		return f.adviseChanging(limit, harmlessDeliveryLimit)
@@ -132,7 +133,7 @@ func (f *dangerFinder) adviseNoDeliveryLimit(limit setting) string {
 	// The limit is the broker's default, which a policy must override.
 	policyUnknown := f.reading == nil || f.guessed
 	if policyUnknown {
-		return liftLimitInUnknownPolicy + answer.ShellQuote(f.vhost) + " name policy"
+		return remedy.Sprintf(liftLimitInUnknownPolicy, answer.ShellQuote(f.vhost))
 	}
 
 	if f.queue.policy == nil {
@@ -161,7 +162,7 @@ func (p *Policy) title() string {
 }
 
 // setCommand returns the shell command that sets the policy with the given definition.
-func (p *Policy) setCommand(vhost string, definition map[string]any) string {
+func (p *Policy) setCommand(vhost string, definition map[string]any) remedy.Text {
 	var encoded strings.Builder
 	encoder := json.NewEncoder(&encoded)
 	encoder.SetEscapeHTML(false)
@@ -176,7 +177,7 @@ func (p *Policy) setCommand(vhost string, definition map[string]any) string {
 }
 
 // rabbitmqctl returns a quoted shell command for this kind of policy. verb is "set" or "clear".
-func (p *Policy) rabbitmqctl(verb, vhost string, options []string, arguments ...string) string {
+func (p *Policy) rabbitmqctl(verb, vhost string, options []string, arguments ...string) remedy.Text {
 	subcommand := verb + "_policy"
 	if p.kind == operatorPolicy {
 		subcommand = verb + "_operator_policy"
@@ -192,11 +193,11 @@ func (p *Policy) rabbitmqctl(verb, vhost string, options []string, arguments ...
 	for _, word := range slices.Concat([]string{vhost}, options, endOfOptions, arguments) {
 		command += " " + answer.ShellQuote(word)
 	}
-	return command
+	return remedy.Shell(command)
 }
 
-// liftLimitInUnknownPolicy ends within a command, which the caller completes.
+// liftLimitInUnknownPolicy is a format that takes the quoted vhost.
 const liftLimitInUnknownPolicy = `add "` + keyDeliveryLimit + `": -1 to the queue's policy, or create one if it has none; ` +
 	"a second policy would replace the first" +
 	". If other queues share the policy, add the key to a copy for this queue alone, with a higher priority" +
-	". This shows the policy: rabbitmqctl list_queues -p "
+	". This shows the policy: `rabbitmqctl list_queues -p %s name policy`"

@@ -8,6 +8,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 const (
@@ -65,9 +66,9 @@ func (f *dangerFinder) checkSourceLimits() {
 
 // explainNotKept returns two parts of a warning about a limit: why no queue keeps a dead letter with this routing key,
 // and how to have it kept. The second part is empty or ends in "Or ", for the caller to append another remedy.
-func (f *dangerFinder) explainNotKept(key string) (effectSuffix, remedyPrefix string) {
+func (f *dangerFinder) explainNotKept(key string) (effectSuffix string, remedyPrefix remedy.Text) {
 	effectSuffix = ", and no dead-letter exchange keeps it"
-	remedyPrefix = f.adviseAddingExchange() + ". Or "
+	remedyPrefix = remedy.Prose(f.adviseAddingExchange()) + ". Or "
 
 	route := f.reading.routeOf(f.queue, key)
 	switch {
@@ -76,7 +77,7 @@ func (f *dangerFinder) explainNotKept(key string) (effectSuffix, remedyPrefix st
 		remedyPrefix = ""
 	case route.gap != nil: // an exchange has no destination for the key
 		effectSuffix += fmt.Sprintf(" if its routing key is %q", key)
-		remedyPrefix = f.adviseClosingGap(*route.gap, []string{route.gap.key}) + ". Or "
+		remedyPrefix = remedy.Prose(f.adviseClosingGap(*route.gap, []string{route.gap.key})) + ". Or "
 	case f.reading == nil: // policies have not been read
 		effectSuffix += ", unless a policy sets one"
 		remedyPrefix = "set RABBITMQ_MANAGEMENT_URL to have that checked. If there is none, " + remedyPrefix
@@ -138,7 +139,7 @@ func (f *dangerFinder) reportGap(gap gap, keys []string, rejectMode bool) {
 		cause = describeReturnKey(f.queue.Name) + ", and " + cause
 	}
 
-	remedy := f.adviseClosingGap(gap, keys)
+	remedy := remedy.Prose(f.adviseClosingGap(gap, keys))
 	if !rejectMode {
 		effect := ", so the broker drops such a message if it expires, exceeds a limit or is rejected by another consumer"
 		f.warn(f.queue.exchangeSetting(), cause+effect, remedy)
@@ -156,7 +157,7 @@ func (f *dangerFinder) reportNoRoute(route route, rejectMode bool) {
 	if !rejectMode {
 		// The checks of the queue's limits warn of a missing exchange, or of a route back to the source queue.
 		if hasExchange && !route.returns {
-			f.warn(exchange, "that leads to no queue, so the broker drops what it dead-letters", f.adviseAddingExchange())
+			f.warn(exchange, "that leads to no queue, so the broker drops what it dead-letters", remedy.Prose(f.adviseAddingExchange()))
 		}
 		return
 	}
@@ -170,7 +171,7 @@ func (f *dangerFinder) reportNoRoute(route route, rejectMode bool) {
 	case !hasExchange:
 		danger = f.noExchangeDanger()
 	default:
-		remedy := useOwnQueue + ", or " + f.adviseAddingExchange()
+		remedy := useOwnQueue + ", or " + remedy.Prose(f.adviseAddingExchange())
 		danger = f.newDanger(exchange, "that leads to no queue, so "+wouldDrop, remedy)
 	}
 	f.refuse(danger, Rejecting, rejectsWait)
@@ -182,7 +183,7 @@ func (f *dangerFinder) noExchangeDanger() Danger {
 		Queue:  f.queue.Name,
 		Key:    keyExchange,
 		What:   "the queue " + f.queue.Name + " has no " + keyExchange,
-		Remedy: useOwnQueue + ", or " + f.adviseAddingExchange(),
+		Remedy: useOwnQueue + ", or " + remedy.Prose(f.adviseAddingExchange()),
 	}
 	if f.queue.policy != nil {
 		danger.Policy = f.queue.policy.Name
@@ -196,7 +197,7 @@ func (f *dangerFinder) noExchangeDanger() Danger {
 		wouldSetExchange := policy.has(keyExchange) && policy.matcher != nil && policy.matcher.MatchString(f.queue.Name)
 		firstUnsupported := slices.IndexFunc(unsupported, policy.has)
 		if wouldSetExchange && firstUnsupported >= 0 {
-			danger.Remedy += fmt.Sprintf(". A %s queue skips all of %s, because it has %s",
+			danger.Remedy += remedy.Sprintf(". A %s queue skips all of %s, because it has %s",
 				f.queue.Type, policy.title(), unsupported[firstUnsupported])
 		}
 	}
@@ -285,7 +286,7 @@ func (f *dangerFinder) checkDestinationTTL(gap *gap, source *dangerFinder) {
 
 	// Advise closing the gap, not removing the TTL: without its TTL, a delay queue would keep every retry for ever.
 	keys := []string{gap.key}
-	remedy := source.adviseClosingGap(*gap, keys)
+	remedy := remedy.Prose(source.adviseClosingGap(*gap, keys))
 
 	alreadyAdvised := slices.ContainsFunc(source.found, func(earlier Danger) bool { return earlier.Remedy == remedy })
 	if !alreadyAdvised {

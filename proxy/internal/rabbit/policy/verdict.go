@@ -3,6 +3,7 @@ package policy
 import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/rabbit/members"
 )
 
@@ -24,10 +25,10 @@ type Danger struct {
 	Refused Use    // the use that the danger forbids; 0 if it is only a warning
 
 	What   string
-	Remedy string
+	Remedy remedy.Text
 }
 
-func (d Danger) Error() string { return d.What + ": " + d.Remedy }
+func (d Danger) Error() string { return d.What + ": " + d.Remedy.String() }
 
 // Verdict is what follows from the rules of a source queue, its dead-letter queue and its wait queues. It is never
 // changed.

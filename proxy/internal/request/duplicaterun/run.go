@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 const (
@@ -16,8 +18,9 @@ const (
 )
 
 // Remedy says what to do about a run. QUEUE stands for the queue's name.
-const Remedy = "If a publisher has only resent them, do nothing. If their work is to be done again, as after a restore, " +
-	"read docs/3-run/replays.md first. Then run rabbitonce forget QUEUE --done --since TIME and publish them once more."
+const Remedy remedy.Text = "If a publisher has only resent them, do nothing. " +
+	"If their work is to be done again, as after a restore, " +
+	"read docs/3-run/replays.md first. Then run `rabbitonce forget QUEUE --done --since TIME` and publish them once more."
 
 // Report describes the latest run.
 type Report struct {

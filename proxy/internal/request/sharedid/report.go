@@ -7,6 +7,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // Handling is what a queue does with a message whose ID another message has used.
@@ -62,13 +63,16 @@ func (r *Report) Effect() string {
 	}
 }
 
-// Remedy says how to end the conflicts and finish their work. QUEUE stands for the queue's name.
-func (r *Report) Remedy() string {
+// Remedy is the plain text of Advice.
+func (r *Report) Remedy() string { return r.Advice().String() }
+
+// Advice says how to end the conflicts and finish their work. QUEUE stands for the queue's name.
+func (r *Report) Advice() remedy.Text {
 	setting := "DEDUP_ID_FROM to what names one event"
 	if r.Cure != "" {
 		setting = "DEDUP_ID_FROM=" + r.Cure
 	}
-	text := "If they are different events, set " + setting + " and restart all replicas. "
+	text := "If they are different events, set " + remedy.Prose(setting) + " and restart all replicas. "
 	if slices.Contains(id.ParseSources(r.Cure).Places(), id.PlaceRoutingKey) {
 		text += "A duplicate that has another routing key is then processed again. " +
 			"A message from the default exchange, as after a shovel, has no key, and so no ID: " +
@@ -77,7 +81,7 @@ func (r *Report) Remedy() string {
 
 	switch r.Handling {
 	case Copied:
-		text += "If your service stores keys, then run rabbitonce redrive QUEUE --reason conflict-sent to do the skipped work. " +
+		text += "If your service stores keys, then run `rabbitonce redrive QUEUE --reason conflict-sent` to do the skipped work. " +
 			"If it stores none, discard the copies, and in any case those of resends: a retry would repeat the work. " +
 			"The work of a copy with the reason conflict-unknown may have been done: check it in the service first."
 	case Sent:
@@ -85,7 +89,7 @@ func (r *Report) Remedy() string {
 	case Rejected:
 		text += "Then retry their dead letters. If they are resends of one event, discard those instead."
 	default:
-		text += "Then run rabbitonce redrive QUEUE --reason conflict to do their work. " +
+		text += "Then run `rabbitonce redrive QUEUE --reason conflict` to do their work. " +
 			"Before that, discard the dead letters that are only resends of an event."
 	}
 	return text + " Read docs/5-reference/message-ids.md#shared-ids first."

@@ -8,9 +8,9 @@ import (
 
 // The remedies, for the log and for the notices. QUEUE stands for the queue's name.
 const (
-	LateRemedy = "rabbitonce inspect QUEUE lists the failures with the service's responses. Check the service's log. " +
-		"After a repair, rabbitonce retry-now QUEUE ends the waits. Otherwise look for a backlog in front of the retries."
-	FailureRemedy = "rabbitonce inspect QUEUE lists the failures with the service's responses. Check the service's log."
+	LateRemedy remedy.Text = "`rabbitonce inspect QUEUE` lists the failures with the service's responses. Check the service's log. " +
+		"After a repair, `rabbitonce retry-now QUEUE` ends the waits. Otherwise look for a backlog in front of the retries."
+	FailureRemedy remedy.Text = "`rabbitonce inspect QUEUE` lists the failures with the service's responses. Check the service's log."
 )
 
 const (
@@ -53,7 +53,7 @@ func (q *Queue) logSymptoms() {
 	warn, ended := q.lateWarning.update(report.IsLate())
 	if warn {
 		log.Warn("work is late", "oldest", report.Lateness().String(), "at_least", report.LateMessages,
-			"hint", remedy.ForQueue(LateRemedy, q.opts.Name))
+			"hint", LateRemedy.ForQueue(q.opts.Name))
 	}
 	if ended {
 		log.Info("work is no longer late")
@@ -63,7 +63,7 @@ func (q *Queue) logSymptoms() {
 	if warn {
 		log.Warn("most requests fail",
 			"failed", report.Failed, "succeeded", report.Succeeded, "in", report.Period().String(),
-			"hint", remedy.ForQueue(FailureRemedy, q.opts.Name))
+			"hint", FailureRemedy.ForQueue(q.opts.Name))
 	}
 	if ended {
 		log.Info("requests no longer mostly fail")

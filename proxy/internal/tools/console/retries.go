@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
@@ -12,7 +11,6 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/base/format"
-	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/internal/tools/deadletters"
 	"rabbitonce/proxy/internal/tools/retrynow"
@@ -88,7 +86,7 @@ func (s retriesSection) row(q queueRetries) g.Node {
 		caption = "not counted: with ORDERING, retries wait inside the replica"
 	}
 
-	offer := h.Code(g.Text(remedy.WithEnvFile(replicas.RetryNowCommand(q.Name), q.envFile)))
+	offer := h.Code(g.Text(replicas.RetryNowCommand(q.Name).WithEnvFile(q.envFile).String()))
 	if s.canRetry {
 		offer = h.Form(h.Method("post"), h.Action("/retry-now"),
 			hiddenFields("queue", q.Name),
@@ -130,9 +128,14 @@ func (c *Console) retryNow(ctx context.Context, q *queue, onProgress deadletters
 		return &actionResult{title: "No retry was brought forward", err: err, nextURL: "/"}
 	}
 
+	notes := report.Details()
+	for _, note := range report.Notes {
+		notes = append(notes, note.WithEnvFile(q.envFile).String())
+	}
+
 	return &actionResult{
 		title:   fmt.Sprintf("%s: %s", q.Name, report.Headline()),
-		notes:   slices.Concat(report.Details(), report.Notes),
+		notes:   notes,
 		err:     err,
 		nextURL: "/",
 	}

@@ -5,6 +5,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/republish"
@@ -133,7 +134,7 @@ func (q *Queue) checkEditable(dead republish.DeadLetter, stored recordLookup) er
 		return refusef(unknownOutcomeRefusal)
 
 	case stored.hasState(dedup.StateWaiting):
-		return refusef(waitingRefusal, answer.Command("forget", []string{q.Name(), dead.ID}))
+		return remedy.Refusef(waitingRefusal, remedy.Command("forget", []string{q.Name(), dead.ID}))
 
 	case stored.hasState(dedup.StateProcessing):
 		return refusef("a message with its ID is being processed. Try again when that has ended")

@@ -23,6 +23,8 @@ type Host struct {
 	Input io.Reader
 	// Notify stands in for [signal.NotifyContext]. If it is set, the signals of the process are left alone.
 	Notify func(context.Context, ...os.Signal) (context.Context, context.CancelFunc)
+	// Columns, unless 0, makes the output a terminal of this width.
+	Columns int
 	// NoPackagedSettings hides the settings file that the system packages install.
 	NoPackagedSettings bool
 }

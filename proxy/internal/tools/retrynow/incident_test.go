@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
@@ -35,7 +36,7 @@ func retryAndWait(t *testing.T, w *world.World) string {
 	t.Helper()
 	began := w.Elapsed()
 	report := retryNow(t, w)
-	w.Want("notes", report.Notes, []string{})
+	w.Want("notes", report.Notes, []remedy.Text{})
 
 	w.Until(began + 30*time.Second)
 	w.WantDuration("the time after the command", w.Elapsed()-began, "30s")
@@ -118,7 +119,7 @@ func TestAfterATotalOutageTheBrakesPauseEndsOnAllReplicas(t *testing.T) {
 
 		resumed, err := w.Operator().Resume(t.Context())
 		must.Succeed(t, err)
-		must.Contain(t, strings.Join(resumed.Notes, "\n"), "does not end its pause", "rabbitonce retry-now orders")
+		must.Contain(t, fmt.Sprint(resumed.Notes), "does not end its pause", "rabbitonce retry-now orders")
 
 		must.Contain(t, retryAndWait(t, w), fmt.Sprint("replicas=", len(replicas)))
 		w.WantLogged(len(replicas), "the brake's pause was ended on request: the next message is tried now")
@@ -151,7 +152,7 @@ func TestBeforeARepairEachReplicaTriesOneMessageAndKeepsItsBrake(t *testing.T) {
 		report := retryNow(t, w)
 		time.Sleep(10 * time.Second)
 
-		must.Contain(t, strings.Join(report.Notes, "\n"), "the brake stays on", "replica-0")
+		must.Contain(t, fmt.Sprint(report.Notes), "the brake stays on", "replica-0")
 		w.Want("further requests", len(w.Requests())-before, len(replicas))
 		w.WantDeadLetters()
 	})

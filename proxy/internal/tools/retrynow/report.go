@@ -1,15 +1,14 @@
 package retrynow
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/base/format"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/status"
 )
@@ -24,8 +23,8 @@ type Report struct {
 	Others         int `json:"others"`          // have no retry in the store
 	Unread         int `json:"unread"`          // because the run has stopped early
 
-	Replicas int      `json:"replicas"` // have ended the brake's pause and the waits in their process
-	Notes    []string `json:"notes,omitempty"`
+	Replicas int           `json:"replicas"` // have ended the brake's pause and the waits in their process
+	Notes    []remedy.Text `json:"notes,omitempty"`
 
 	paused bool            // on all replicas
 	steps  []time.Duration // of the wait queues, once all were read
@@ -55,7 +54,7 @@ func (r *Report) addAnswers(answers replicas.RetryAnswers) {
 
 	if len(answers.Older) > 0 {
 		r.notef("older replicas keep the brake's pause, and the waits in their process: %s. "+
-			"To end that pause, run this beside each: %s", hostsOf(answers.Older), answer.Command("resume", []string{r.Queue}))
+			"To end that pause, run this beside each: %s", hostsOf(answers.Older), remedy.Command("resume", []string{r.Queue}))
 	}
 	if len(answers.Silent) > 0 {
 		r.notef("these replicas have not confirmed the request, and may be gone or cut off from the store: %s",
@@ -67,7 +66,7 @@ func (r *Report) addAnswers(answers replicas.RetryAnswers) {
 func (r *Report) addObstacles(running []status.Replica, consumers int) {
 	if braked := inState(running, replicas.Braked); len(braked) > 0 {
 		r.notef("the brake stays on until a message succeeds, and none has yet on: %s. To see why, run this there: %s",
-			hostsOf(braked), answer.Command("inspect", []string{r.Queue}))
+			hostsOf(braked), remedy.Command("inspect", []string{r.Queue}))
 	}
 
 	stopped := inState(running, replicas.Waiting, replicas.Pausing, replicas.Paused)
@@ -78,14 +77,24 @@ func (r *Report) addObstacles(running []status.Replica, consumers int) {
 		r.notef("nothing is sent while all replicas are paused. To end the pause: %s", replicas.ResumeCommand(r.Queue))
 	case allStopped || consumers == 0:
 		r.notef("nothing is sent while no replica consumes the queue. To see their states: %s",
-			answer.Command("replicas", []string{r.Queue}))
+			remedy.Command("replicas", []string{r.Queue}))
 	case len(running) == 0:
 		r.notef("the queue has consumers, but no replica is registered in this store: give this command their settings")
 	}
 }
 
-func (r *Report) notef(format string, args ...any) {
-	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
+func (r *Report) notef(format remedy.Text, args ...any) {
+	r.Notes = append(r.Notes, remedy.Sprintf(format, args...))
+}
+
+// Commands returns what the notes and errors of a run can suggest. The admin API returns those as plain text.
+func Commands(queue string) []remedy.Text {
+	name := []string{queue}
+
+	return []remedy.Text{
+		remedy.Command("resume", name), remedy.Command("inspect", name), remedy.Command("replicas", name),
+		remedy.Command("retry-now", name, "--force"), replicas.ResumeCommand(queue),
+	}
 }
 
 func inState(list []status.Replica, states ...replicas.State) (found []status.Replica) {

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/rabbit/tempconn"
 	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/internal/tools/deadletters/reader"
@@ -43,9 +43,9 @@ type run struct {
 func Run(ctx context.Context, cfg *config.Config, queue *config.Queue, store *dedup.Store, opts Options) (*Report, error) {
 	// There no record sends a returned message back, so every wait would end.
 	if queue.Dedup.Mode == dedup.ModeObserve {
-		return nil, answer.RefusedError{Text: "nothing was changed: with DEDUP_MODE=observe, this would also end the waits " +
-			"after a Retry-After or an unknown outcome. To end the brake's pause, run on each replica: " +
-			answer.Command("resume", []string{queue.Name})}
+		return nil, remedy.Refusef("nothing was changed: with DEDUP_MODE=observe, this would also end the waits "+
+			"after a Retry-After or an unknown outcome. To end the brake's pause, run on each replica: %s",
+			remedy.Command("resume", []string{queue.Name}))
 	}
 
 	stepCtx, release := reader.WithGrace(ctx) // lets an interrupted run finish its message
@@ -109,9 +109,9 @@ func (r *run) checkSafe(ctx context.Context) error {
 	if len(deletions) == 0 {
 		return nil
 	}
-	return answer.RefusedError{Text: fmt.Sprintf(
+	return remedy.Refusef(
 		"all waiting messages would return at once, and the queue can delete them:\n  %s\nTo retry anyway, run: %s",
-		strings.Join(deletions, "\n  "), answer.Command("retry-now", []string{r.queue.Name}, "--force"))}
+		strings.Join(deletions, "\n  "), remedy.Command("retry-now", []string{r.queue.Name}, "--force"))
 }
 
 // noteObstacles adds to the report what keeps the retries from being sent.

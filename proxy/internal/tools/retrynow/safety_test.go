@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -191,7 +190,7 @@ func TestTheReportSaysWhyNothingIsSent(t *testing.T) {
 			time.Sleep(5 * time.Second)
 
 			report := retryNow(t, w)
-			must.Contain(t, strings.Join(report.Notes, "\n"), c.note)
+			must.Contain(t, fmt.Sprint(report.Notes), c.note)
 			w.WantRequests("a #1 500")
 		})
 	}

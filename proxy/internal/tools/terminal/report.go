@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/remedy"
 )
 
 // Style is the parameter of the control sequence that selects a colour.
@@ -36,8 +37,10 @@ func (s Style) apply(text string) string {
 type Row struct {
 	Level   string
 	Subject string
-	Message string
-	Remedy  string // may be ""
+	Message remedy.Text
+	Remedy  remedy.Text // may be ""
+
+	Unwrapped bool // Message quotes a text whose commands are not marked, so it stays in one line
 }
 
 // PrintRow prints a finding in columns. subjectColumns is the width of the report's longest subject. If that leaves too
@@ -57,6 +60,9 @@ func (s *Screen) PrintRow(row Row, subjectColumns int) {
 	subject := answer.Escape(row.Subject)
 	head := StyleOf(row.Level).apply(fmt.Sprintf("%-*s", levelColumns, answer.Escape(row.Level))) + gap + subject
 	body := Hang(indent, oneLine(row.Message), columns)
+	if row.Unwrapped {
+		body = indent + oneLine(row.Message).String() + "\n"
+	}
 	if row.Remedy != "" {
 		body += Hang(indent, "To do: "+oneLine(row.Remedy), columns)
 	}
@@ -70,13 +76,14 @@ func (s *Screen) PrintRow(row Row, subjectColumns int) {
 
 // Print prints a paragraph behind a label, which may be "". The style applies to both.
 func (s *Screen) Print(style Style, label, text string) {
-	lines := Hang(answer.Escape(label), oneLine(text), min(s.columns(), maxColumns))
+	lines := Hang(answer.Escape(label), oneLine(remedy.Prose(text)), min(s.columns(), maxColumns))
 	s.print(style.apply(strings.TrimSuffix(lines, "\n")) + "\n")
 }
 
 func (s *Screen) print(text string) { _, _ = io.WriteString(s.Guard(s.out), text) }
 
 // oneLine turns line breaks and tabs into blanks, and escapes all else that could control the terminal.
-func oneLine(text string) string {
-	return answer.Escape(strings.NewReplacer("\r", " ", "\n", " ", "\t", " ").Replace(text))
+func oneLine(text remedy.Text) remedy.Text {
+	blanks := strings.NewReplacer("\r", " ", "\n", " ", "\t", " ")
+	return text.Map(func(part remedy.Part) string { return answer.Escape(blanks.Replace(part.Plain)) })
 }

@@ -54,6 +54,11 @@ func Open(stdout, stderr io.Writer, environ []string) *Screen {
 	return &Screen{out: stdout, columns: columns}
 }
 
+// Simulate returns a screen of a fixed width that writes to out.
+func Simulate(out io.Writer, columns int) *Screen {
+	return &Screen{out: out, columns: func() int { return columns }}
+}
+
 func isTerminal(stream io.Writer) bool {
 	file, isFile := stream.(*os.File)
 	return isFile && term.IsTerminal(int(file.Fd()))

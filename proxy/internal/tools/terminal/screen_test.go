@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/ptytest"
 )
@@ -51,8 +52,8 @@ func TestRowsFitTheTerminal(t *testing.T) {
 	screen := Open(term.File, term.File, nil)
 	command := "rabbitmqctl set_policy -p / orders '^orders$' '{\"message-ttl\": 60000, \"max-length\": 9}'"
 
-	screen.PrintRow(Row{Level: "ok", Subject: "store", Message: strings.Repeat("word ", 12)}, 40)
-	screen.PrintRow(Row{Level: "FAIL", Subject: strings.Repeat("q", 40), Message: "no policy", Remedy: "run " + command}, 40)
+	screen.PrintRow(Row{Level: "ok", Subject: "store", Message: remedy.Prose(strings.Repeat("word ", 12))}, 40)
+	screen.PrintRow(Row{Level: "FAIL", Subject: strings.Repeat("q", 40), Message: "no policy", Remedy: "run " + remedy.Shell(command)}, 40)
 
 	want := "\x1b[32mok  \x1b[0m  store                         word word word word word word word word word\n" +
 		"                                    word word word\n" +

@@ -1,10 +1,8 @@
 package terminal
 
 import (
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"unicode"
 
 	"golang.org/x/text/width"
@@ -12,21 +10,9 @@ import (
 	"rabbitonce/proxy/internal/base/remedy"
 )
 
-// operand matches a blank and a word that is no option. The word may have quoted blanks in it.
-const operand = `(?: -?(?:'[^']*'|[^\s'-])(?:'[^']*'|[^\s'])*)`
-
-// commandPattern matches what must still work when it is pasted: text between backticks, a command of this program with
-// its first arguments and its options, or another command up to the end of its clause.
-const commandPattern = "`[^`]*`" +
-	`|(?:rabbitonce --env-file` + operand + `{2}|` + remedy.CommandStart + `)` +
-	operand + `{0,3}(?: --\S+` + operand + `?)*(?: --` + operand + `{1,2})?` +
-	`|(?:rabbitmqctl|redis-cli|\w+=\$\(\w+\)) (?:'[^']*'|[^.,]|[.,]\S)*`
-
-var commands = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(commandPattern) })
-
 // Wrap breaks one line of text at blanks, into lines of at most this many columns. It never breaks a word or a command.
 // If those are too long, they get a line of their own, which the terminal continues without a line break.
-func Wrap(text string, columns int) []string {
+func Wrap(text remedy.Text, columns int) []string {
 	var lines []string
 	line := ""
 	for _, word := range splitWords(text) {
@@ -43,7 +29,7 @@ func Wrap(text string, columns int) []string {
 
 // Hang wraps text behind a label, and indents the following lines as far as the label reaches. A long command is
 // indented less. Each line ends with a line break.
-func Hang(label, text string, columns int) string {
+func Hang(label string, text remedy.Text, columns int) string {
 	const leastIndent = 2
 
 	indent := Width(label)
@@ -58,18 +44,16 @@ func Hang(label, text string, columns int) string {
 }
 
 // splitWords returns the pieces that Wrap keeps together, each with the blanks before it.
-func splitWords(text string) (words []string) {
-	text = strings.TrimRight(text, " ")
-	spans := commands().FindAllStringIndex(text, -1)
+func splitWords(marked remedy.Text) (words []string) {
+	var inCommand []bool // for each byte
+	for _, part := range marked.Parts() {
+		inCommand = append(inCommand, slices.Repeat([]bool{part.IsCommand}, len(part.Plain))...)
+	}
+
+	text := strings.TrimRight(marked.String(), " ")
 	start := 0
-
 	for i := 1; i < len(text); i++ {
-		if text[i] != ' ' || text[i-1] == ' ' {
-			continue
-		}
-
-		inCommand := slices.ContainsFunc(spans, func(span []int) bool { return span[0] < i && i < span[1] })
-		if !inCommand {
+		if text[i] == ' ' && text[i-1] != ' ' && !inCommand[i] {
 			words = append(words, text[start:i])
 			start = i
 		}

@@ -60,19 +60,28 @@ func (f *finding) Error() string { return f.explanation().title }
 // Report is the result of a run.
 type Report struct {
 	Result   string    `json:"result"` // passed, flawed or incomplete
-	Lines    []line    `json:"findings"`
+	Lines    []Line    `json:"findings"`
 	Problems []problem `json:"problems"`
 
-	progress       io.Writer
+	progress       func(Line) error
 	onClosedOutput func() // called if progress fails, as after "| head"
 	findings       []*finding
 }
 
-type line struct {
+// Line is the result of a trial, or another finding.
+type Line struct {
 	Level   level  `json:"level"`
 	Subject string `json:"subject"` // mostly a trial
 	Message string `json:"message"`
 }
+
+// String returns the line in aligned columns.
+func (l Line) String() string {
+	return fmt.Sprintf("%-4s  %-*s  %s", l.Level, SubjectColumns, l.Subject, answer.OneLine(l.Message))
+}
+
+// SubjectColumns is the width of the longest name of a trial.
+const SubjectColumns = 12
 
 // problem is one cause, with all the trials that it explains.
 type problem struct {
@@ -87,10 +96,10 @@ type problem struct {
 }
 
 func (r *Report) addLine(severity level, subject, message string) {
-	r.Lines = append(r.Lines, line{Level: severity, Subject: subject, Message: message})
+	line := Line{Level: severity, Subject: subject, Message: message}
+	r.Lines = append(r.Lines, line)
 
-	_, err := fmt.Fprintf(r.progress, "%-4s  %-12s  %s\n", severity, subject, answer.OneLine(message))
-	if err != nil {
+	if err := r.progress(line); err != nil {
 		r.onClosedOutput()
 	}
 }
@@ -176,24 +185,40 @@ func (r *Report) Err() error {
 // Summary returns the text that follows the trials' lines: each problem, and the verdict.
 func (r *Report) Summary() string {
 	var out strings.Builder
-	headings := map[level]string{levelFail: "Flaw", levelOpen: "Question", levelWarn: "Warning"}
-
 	for _, p := range r.Problems {
-		fmt.Fprintf(&out, "\n%s: %s\n", headings[p.Level], p.Title)
-		writeParagraph(&out, "test", "verify "+p.Did+".")
-		writeParagraph(&out, "seen", answer.Sentence(p.Saw))
-		writeParagraph(&out, "cost", answer.Sentence(p.Cost))
-		writeParagraph(&out, "to do", answer.Sentence(p.Remedy))
-		writeParagraph(&out, "trials", strings.Join(p.Trials, ", "))
+		fmt.Fprintf(&out, "\n%s\n", p.heading())
+		for _, part := range p.paragraphs() {
+			writeParagraph(&out, part.label, part.text)
+		}
 	}
 
-	fmt.Fprintf(&out, "\n%s\n", r.verdict())
-	if len(r.Problems) > 0 {
-		out.WriteString("A key is a message's ID, which the handler gets in the header Idempotency-Key. " +
-			"See docs/2-adopt/verify.md.\n")
-	}
-	out.WriteString("verify sees only this database: not remote calls, mail, files or other databases.\n")
+	fmt.Fprintf(&out, "\n%s\n%s\n", r.verdict(), strings.Join(r.notes(), "\n"))
 	return out.String()
+}
+
+func (p problem) heading() string {
+	return map[level]string{levelFail: "Flaw", levelOpen: "Question", levelWarn: "Warning"}[p.Level] + ": " + p.Title
+}
+
+type paragraph struct{ label, text string }
+
+func (p problem) paragraphs() []paragraph {
+	return []paragraph{
+		{"test", "verify " + p.Did + "."},
+		{"seen", answer.Sentence(p.Saw)},
+		{"cost", answer.Sentence(p.Cost)},
+		{"to do", answer.Sentence(p.Remedy)},
+		{"trials", strings.Join(p.Trials, ", ")},
+	}
+}
+
+// notes returns what the reader must know to judge the report.
+func (r *Report) notes() (notes []string) {
+	if len(r.Problems) > 0 {
+		notes = append(notes, "A key is a message's ID, which the handler gets in the header Idempotency-Key. "+
+			"See docs/2-adopt/verify.md.")
+	}
+	return append(notes, "verify sees only this database: not remote calls, mail, files or other databases.")
 }
 
 func (r *Report) verdict() string {

@@ -1,7 +1,6 @@
 package verify
 
 import (
-	"io"
 	"slices"
 	"testing"
 
@@ -38,7 +37,7 @@ func TestEachCauseIsReportedOnce(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			report := &Report{progress: io.Discard}
+			report := &Report{progress: func(Line) error { return nil }}
 			report.addFinding("first", c.first)
 			report.addFinding("second", c.second)
 			report.conclude()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -46,9 +45,9 @@ type run struct {
 	unclear    map[*testdb.Table]string // what deviated in a table that may be work or a log
 }
 
-// Run tests a handler, and writes a line to progress as each trial ends. An error means that the trials could not
+// Run tests a handler, and passes a line to progress as each trial ends. An error means that the trials could not
 // start. If ctx ends or progress fails, Run cleans up and reports the remaining trials as not tested.
-func Run(ctx context.Context, options Options, progress io.Writer) (*Report, error) {
+func Run(ctx context.Context, options Options, progress func(Line) error) (*Report, error) {
 	if err := options.validate(); err != nil {
 		return nil, err
 	}

@@ -1,7 +1,6 @@
 package telemetry
 
 import (
-	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/request/duplicaterun"
 	"rabbitonce/proxy/pipeline/internal/message"
 )
@@ -18,6 +17,6 @@ func (t *Telemetry) watchDuplicates(m *message.Message, outcome message.Outcome)
 	begins := t.DuplicateRun.NoteDuplicate()
 	if begins {
 		t.log.Warn("many messages in a row were skipped as duplicates",
-			"in_a_row", duplicaterun.MinLength, "id", m.LogID(), "hint", remedy.ForQueue(duplicaterun.Remedy, t.cfg.Name))
+			"in_a_row", duplicaterun.MinLength, "id", m.LogID(), "hint", duplicaterun.Remedy.ForQueue(t.cfg.Name))
 	}
 }

@@ -7,7 +7,6 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
-	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/request/sharedid"
 	"rabbitonce/proxy/pipeline/internal/message"
 )
@@ -33,7 +32,7 @@ func (t *Telemetry) Conflict(m *message.Message, other dedup.Record) {
 	if mayLog := t.sharedIDs.add(sameBody, cure); mayLog {
 		t.log.Warn("different messages share an ID",
 			"id", m.LogID(), m.Event.LogFields(), "same_body", sameBody,
-			"hint", remedy.ForQueue(t.SharedIDs().Remedy(), t.cfg.Name))
+			"hint", t.SharedIDs().Advice().ForQueue(t.cfg.Name))
 	}
 }
 

@@ -32,6 +32,7 @@ type Call struct {
 	Environ []string  // NAME=VALUE, which override the world's settings
 	Stdin   io.Reader // nil: it has ended, as in a script
 	Beside  *Replica  // whose admin API is at ADMIN_ADDR; nil: the first replica that runs, if any
+	Columns int       // the width of the terminal; 0: the output is none
 }
 
 // Result is what a command has printed, and how it ended.
@@ -92,6 +93,7 @@ func (w *World) StartCommand(call Call) *RunningCommand {
 		Dial:               c.dialReplica,
 		Input:              cmp.Or[io.Reader](call.Stdin, strings.NewReader("")),
 		Notify:             c.notify,
+		Columns:            call.Columns,
 		NoPackagedSettings: true,
 	}
 	environ := w.environ([]string{SharedStore}, call.Environ)

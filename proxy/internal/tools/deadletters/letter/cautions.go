@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/republish"
 )
@@ -46,7 +46,7 @@ func (c *Cautions) Add(dead republish.DeadLetter, retention time.Duration) {
 }
 
 // Notes returns one line for each caution that applies.
-func (c *Cautions) Notes(queue string) []string {
+func (c *Cautions) Notes(queue, envFile string) []string {
 	var notes []string
 	add := func(label string, count int, note string) {
 		if count > 0 {
@@ -59,7 +59,8 @@ func (c *Cautions) Notes(queue string) []string {
 		"the record has expired, so the next POST is not flagged")
 	add("conflict", c.Conflicts, conflictNote)
 	add("dead-lettered by the broker", c.ByBroker,
-		"if one with an ID comes straight back, this says why: "+answer.Command("inspect", []string{queue, "ID"}))
+		"if one with an ID comes straight back, this says why: "+
+			remedy.Command("inspect", []string{queue, "ID"}).WithEnvFile(envFile).String())
 	add("missing headers that did not fit into the dead letter", c.HeadersLeftOut,
 		"see "+republish.HeaderPrefix+"left-out")
 

@@ -11,6 +11,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/rabbit/reach"
 )
@@ -26,9 +27,9 @@ const returnGrace = 500 * time.Millisecond
 const HeldNotice = "another reader holds dead letters of this queue, and they are left out: try again when it has ended"
 
 // DelayedNotice explains Counts.Delayed.
-const DelayedNotice = "the broker hides dead letters of this queue for a while after they were read, " +
+const DelayedNotice remedy.Text = "the broker hides dead letters of this queue for a while after they were read, " +
 	"so this or the next command may miss some. Remove delayed-retry-type from the dead-letter queue's policy; " +
-	"with RABBITMQ_MANAGEMENT_URL, rabbitonce check names that policy"
+	"with RABBITMQ_MANAGEMENT_URL, `rabbitonce check` names that policy"
 
 var (
 	// ErrInterrupted ends a pass whose context has ended.

@@ -28,6 +28,9 @@ type terminal struct {
 	transcript strings.Builder
 	masks      []mask
 	replicas   int
+
+	columns int      // of the terminal on which check runs; 0 for none
+	checks  []string // the output of each check
 }
 
 // mask replaces a random part of the transcript.
@@ -41,11 +44,16 @@ func record(t *testing.T, name string, options world.Options, story func(*termin
 	t.Helper()
 	options.Environ = append([]string{world.SharedStore}, options.Environ...)
 
+	var term *terminal
 	world.Run(t, options, func(t *testing.T, w *world.World) {
-		term := &terminal{World: w, t: t}
+		term = &terminal{World: w, t: t}
 		story(term)
 		compare(t, filepath.Join("testdata", name+".txt"), term.masked())
 	})
+
+	if len(term.checks) > 0 {
+		replayOnTerminals(t, options, story, term.checks)
+	}
 }
 
 func compare(t *testing.T, path, got string) {
@@ -116,7 +124,17 @@ func (term *terminal) runBeside(r *world.Replica, line string) world.Result {
 	if r != nil {
 		shown += "  # beside " + r.Name
 	}
-	return term.print(shown, term.StartCommand(call).Wait())
+
+	isCheck := len(call.Args) > 0 && call.Args[0] == "check"
+	if isCheck {
+		call.Columns = term.columns
+	}
+
+	result := term.StartCommand(call).Wait()
+	if isCheck {
+		term.checks = append(term.checks, result.Stdout)
+	}
+	return term.print(shown, result)
 }
 
 // answer is run with a line on standard input.

@@ -1,6 +1,7 @@
 package scripted
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -61,6 +62,6 @@ func TestOtherConsumersAreNamedInTimeToStopThemDuringTheWait(t *testing.T) {
 		must.Succeed(t, err)
 
 		w.WantOnce("a", "b")
-		w.WantText("the notes", strings.Join(report.Notes, "\n"), "Workers that poll", "cannot be detected")
+		w.WantText("the notes", fmt.Sprint(report.Notes), "Workers that poll", "cannot be detected")
 	})
 }

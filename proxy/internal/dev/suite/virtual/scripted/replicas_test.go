@@ -268,7 +268,7 @@ func TestAllReplicasNeedForceIfThePauseCanLoseMessages(t *testing.T) {
 				w.wantListed("first consuming")
 
 				report := w.pause(replicas.PauseOptions{Force: true})
-				w.WantText("the notes", strings.Join(report.Notes, "\n"), argument, "RETRY_MAX_AGE", "do not obey")
+				w.WantText("the notes", fmt.Sprint(report.Notes), argument, "RETRY_MAX_AGE", "do not obey")
 			})
 		})
 	}
@@ -279,7 +279,7 @@ func TestAllReplicasKeepAnExpiringQueueAlive(t *testing.T) {
 		w.Declare(world.Queue, amqp.Table{"x-expires": int64(8000)})
 		first := w.Start("first")
 		time.Sleep(time.Second)
-		w.WantText("the notes", strings.Join(w.pauseTakes(0).Notes, "\n"), "Do not scale to zero")
+		w.WantText("the notes", fmt.Sprint(w.pauseTakes(0).Notes), "Do not scale to zero")
 		ids := world.IDs("order", 20)
 		w.Publish(ids...)
 

@@ -10,6 +10,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
 	"rabbitonce/proxy/internal/replicas"
@@ -181,7 +182,7 @@ func TestAllReplicasWaitNamesTheRisksAlsoIfItFails(t *testing.T) {
 			Force:    true,
 			Wait:     true,
 			Timeout:  5 * time.Second,
-			Progress: func(line string) { printed = append(printed, line) },
+			Progress: func(line remedy.Text) { printed = append(printed, line.String()) },
 		}
 		w.pauseFails(options, "the pause is stored", "--timeout")
 		w.WantText("the output", strings.Join(printed, "\n"), "x-message-ttl", "Do not scale to zero")
