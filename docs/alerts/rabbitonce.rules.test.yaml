@@ -740,6 +740,77 @@ tests:
       - eval_time: 25m
         alertname: RabbitonceUnknownOutcomes
         exp_alerts: []
+  - name: 'RabbitonceUnknownOutcomes: a takeover by a replica that has run for long'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_takeovers_total{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0x20 4x20'
+      - series: 'process_start_time_seconds{job="rabbitonce", instance="a:8085"}'
+        values: '0x41'
+    promql_expr_test:
+      - eval_time: 19m
+        expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="RabbitonceAbsent"})
+        exp_samples: []
+      - eval_time: 22m
+        expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="RabbitonceAbsent"})
+        exp_samples:
+          - {labels: '{alertname="RabbitonceUnknownOutcomes"}', value: 1}
+      - eval_time: 40m
+        expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="RabbitonceAbsent"})
+        exp_samples: []
+  - name: 'RabbitonceUnknownOutcomes: as many takeovers after a restart as before it'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_takeovers_total{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '4x41'
+      - series: 'process_start_time_seconds{job="rabbitonce", instance="a:8085"}'
+        values: '0x20 1230x20'
+    promql_expr_test:
+      - eval_time: 19m
+        expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="RabbitonceAbsent"})
+        exp_samples: []
+      - eval_time: 22m
+        expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="RabbitonceAbsent"})
+        exp_samples:
+          - {labels: '{alertname="RabbitonceUnknownOutcomes"}', value: 1}
+      - eval_time: 40m
+        expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="RabbitonceAbsent"})
+        exp_samples: []
+  - name: 'RabbitonceUnknownOutcomes: a clean deploy'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_takeovers_total{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '4x20 0x20'
+      - series: 'process_start_time_seconds{job="rabbitonce", instance="a:8085"}'
+        values: '0x20 1230x20'
+    promql_expr_test:
+      - eval_time: 22m
+        expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="RabbitonceAbsent"})
+        exp_samples: []
+  - name: 'Events before the first scrape'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_takeovers_total{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '_x5 4x25'
+      - series: 'rabbitonce_dead_letters_total{job="rabbitonce", instance="a:8085", queue="orders", reason="rejected"}'
+        values: '_x5 1x25'
+      - series: 'rabbitonce_unrecorded_total{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '_x5 1x25'
+      - series: 'rabbitonce_lease_lost_total{job="rabbitonce", instance="a:8085"}'
+        values: '_x5 1x25'
+      - series: 'process_start_time_seconds{job="rabbitonce", instance="a:8085"}'
+        values: '_x5 270x25'
+    promql_expr_test:
+      - eval_time: 6m
+        expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="RabbitonceAbsent"})
+        exp_samples:
+          - {labels: '{alertname="RabbitonceUnknownOutcomes"}', value: 1}
+          - {labels: '{alertname="RabbitonceDeadLetters"}', value: 1}
+          - {labels: '{alertname="RabbitonceUnrecorded"}', value: 1}
+          - {labels: '{alertname="RabbitonceLeaseLost"}', value: 1}
+      - eval_time: 25m
+        expr: count by (alertname) (ALERTS{alertstate="firing", alertname!="RabbitonceAbsent"})
+        exp_samples: []
   - name: 'RabbitonceUnknownOutcomes: other outcomes'
     interval: 1m
     input_series:

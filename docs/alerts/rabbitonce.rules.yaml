@@ -1,6 +1,9 @@
 # A critical alert means that work is not being done, or is at risk. Bad messages among good ones raise warnings.
 # Each has a runbook. The durations are long enough to ignore a rollout or a short outage.
 #
+# increase() misses what a counter had counted before its first scrape. So in the first 15 minutes of a process, the
+# alerts on single events read the counter itself.
+#
 # Load it as a rule file of Prometheus, or paste the groups into a PrometheusRule. "instance" is one replica: nothing here
 # assumes more labels than Prometheus itself adds.
 groups:
@@ -119,7 +122,9 @@ groups:
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceRetriesHeld.md
 
       - alert: RabbitonceUnrecorded
-        expr: increase(rabbitonce_unrecorded_total[15m]) > 0
+        expr: |
+          rabbitonce_unrecorded_total > 0 and on (job, instance) time() - process_start_time_seconds < 900
+            or increase(rabbitonce_unrecorded_total[15m]) > 0
         labels: {severity: critical}
         annotations:
           summary: A success of queue {{ $labels.queue }} is not recorded
@@ -252,7 +257,11 @@ groups:
       - alert: RabbitonceUnknownOutcomes
         expr: |
           sum by (job, queue) (
-            increase(rabbitonce_request_seconds_count{outcome="unknown"}[15m]) or increase(rabbitonce_job_seconds_count{outcome="silent"}[15m])
+            (rabbitonce_request_seconds_count{outcome="unknown"} or rabbitonce_job_seconds_count{outcome="silent"} or rabbitonce_takeovers_total) > 0
+              and on (job, instance) time() - process_start_time_seconds < 900
+            or increase(rabbitonce_request_seconds_count{outcome="unknown"}[15m])
+            or increase(rabbitonce_job_seconds_count{outcome="silent"}[15m])
+            or increase(rabbitonce_takeovers_total[15m])
           ) > 0
         labels: {severity: warning}
         annotations:
@@ -261,7 +270,11 @@ groups:
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceUnknownOutcomes.md
 
       - alert: RabbitonceDeadLetters
-        expr: sum by (job, queue, reason) (increase(rabbitonce_dead_letters_total[15m])) > 0
+        expr: |
+          sum by (job, queue, reason) (
+            rabbitonce_dead_letters_total > 0 and on (job, instance) time() - process_start_time_seconds < 900
+              or increase(rabbitonce_dead_letters_total[15m])
+          ) > 0
         labels: {severity: warning}
         annotations:
           summary: Dead letters of queue {{ $labels.queue }} ({{ $labels.reason }})
@@ -279,7 +292,9 @@ groups:
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceDeadLettersWaiting.md
 
       - alert: RabbitonceLeaseLost
-        expr: increase(rabbitonce_lease_lost_total[15m]) > 0
+        expr: |
+          rabbitonce_lease_lost_total > 0 and on (job, instance) time() - process_start_time_seconds < 900
+            or increase(rabbitonce_lease_lost_total[15m]) > 0
         labels: {severity: warning}
         annotations:
           summary: Claims were lost

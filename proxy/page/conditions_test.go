@@ -192,6 +192,11 @@ func TestConditions(t *testing.T) {
 			[]string{"messages share an ID", "type+message-id", "conflict-sent", "7 with only another routing key or type"},
 		},
 		"shared ID, long ago": {func(s snapshot) { s.SharedIDs = &sharedid.Report{Last: *ago(25 * time.Hour)} }, "", consumed, nil},
+		"repeated after a crash": {
+			func(s snapshot) { s.LastRepeatAfterTakeover = ago(time.Minute) },
+			"repeated", consumed,
+			[]string{"Messages were sent again after a crash"},
+		},
 
 		"a run of duplicates": {
 			func(s snapshot) { s.DuplicateRun = &duplicaterun.Report{Length: 500, Last: *ago(time.Minute)} },

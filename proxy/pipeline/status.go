@@ -63,6 +63,7 @@ func (q *Queue) Status() status.Queue {
 	s.SharedIDs = q.source.Telemetry.SharedIDs()
 	s.DuplicateRun = q.source.Telemetry.DuplicateRun.Report()
 	s.WithoutID = q.source.Telemetry.WithoutID()
+	s.LastRepeatAfterTakeover = q.source.Telemetry.LastRepeatAfterTakeover()
 	s.Retrying, s.Unclaimable = q.source.Telemetry.Failures.Due(time.Now())
 	s.SlowStore = q.deliverer.Records.SlowStore.Status()
 	s.SetupWarnings = q.warnings.List()

@@ -115,6 +115,7 @@ func Conditions() []Condition {
 		{"duplicates", SeverityWarning, onlyDuplicates},
 		{ConditionDeadLetters, SeverityWarning, deadLetters},
 		{"missing-id", SeverityWarning, missingIDObserved},
+		{"repeated", SeverityWarning, repeatedAfterTakeover},
 		{ConditionMissingIDChosen, SeverityInfo, missingIDChosen},
 		{"hint", SeverityInfo, settingHint},
 	}...)

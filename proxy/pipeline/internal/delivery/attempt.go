@@ -34,6 +34,7 @@ type Attempt struct {
 	ownSlot            flow.Slot
 	candidate          brake.Candidate // a field, to save an allocation
 	holdsDuplicateLock bool
+	reportedTakeover   bool
 }
 
 // newAttempt returns an attempt that holds nothing yet. The end of drainCtx keeps its request from starting, and the

@@ -24,6 +24,7 @@ func (r *Recorder) deadLetter(reason dedup.Reason, result *forward.Result) messa
 	a := r.attempt
 	d := a.deliverer
 	a.releaseSlots()
+	a.reportTakeover(StepDeadLetter)
 
 	outcomeUnknown := result != nil && result.Outcome == forward.Unknown
 	if a.Message.InDoubt && !a.Claim.Record.EverUnknown { // the record was lost, and a redrive must find the doubt in it

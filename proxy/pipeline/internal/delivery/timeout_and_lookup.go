@@ -170,6 +170,7 @@ func (l *lookup) afterFoundDone() message.Next {
 	a := l.attempt
 	d := a.deliverer
 	a.releaseSlots()
+	a.reportTakeover(StepSucceed)
 
 	if a.Message.InDoubt {
 		d.logFoundDone(a.Message)

@@ -44,6 +44,7 @@ type queueMetrics struct {
 	unrecorded  *counter
 	lateClaims  *counter
 	givenUp     *counter
+	takeovers   *counter
 	endToEnd    *histogram
 }
 
@@ -76,6 +77,7 @@ func newQueueMetrics(r *Registry, queue string, longWork bool) *queueMetrics {
 		missingID:  r.newCounter("missing_id_total", "Deliveries in which DEDUP_ID_FROM found no ID.", labels),
 		unrecorded: r.newCounter("unrecorded_total", "Successes that were acknowledged before they could be recorded.", labels),
 		givenUp:    r.newCounter("copies_given_up_total", "Begun messages that may have expired without a copy.", labels),
+		takeovers:  r.newCounter("takeovers_total", "Unknown outcomes of claims that expired, as after a crash.", labels),
 		endToEnd:   r.newHistogram("end_to_end_seconds", "Time from a delivery's arrival to its recorded success.", labels),
 	}
 }
@@ -172,7 +174,8 @@ func severity(outcome forward.Outcome) int {
 	return slices.Index(bestFirst, outcome)
 }
 
-// extraOutcomes counts the outcomes that the request histogram lacks: those of jobs, and all but the worst of a batch.
+// extraOutcomes counts the outcomes that the request histogram lacks: those of jobs and of expired claims, and all but
+// the worst of a batch.
 type extraOutcomes struct {
 	failed   atomic.Uint64
 	deferred atomic.Uint64

@@ -50,6 +50,8 @@ type Telemetry struct {
 
 	loggedFirstSuccess sync.Once
 
+	lastRepeatAfterTakeover atomic.Pointer[time.Time]
+
 	// These warnings are logged only once.
 	warnOf202   atomic.Bool // set with long work, until the warning is logged
 	warnOfRebus atomic.Bool // set unless the ID tells deferrals apart, until the warning is logged

@@ -1,0 +1,97 @@
+package scripted
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/dev/kit/world"
+)
+
+const (
+	takeoverWarning = "the outcome of a request is unknown: its replica crashed or lost the claim"
+	repeatNotice    = "messages were sent again after a crash"
+)
+
+func TestATakeoverIsReportedOnce(t *testing.T) {
+	withLookup := []string{"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=" + world.LookupURL}
+	inconclusive := world.Reply{Status: http.StatusInternalServerError}
+
+	for name, tc := range map[string]struct {
+		settings []string
+		lookups  []world.Reply
+		repeat   world.Reply
+		next     string
+		notice   bool
+	}{
+		"repeated":              {next: "post", notice: true},
+		"repeated and rejected": {repeat: world.Reply{Status: http.StatusUnprocessableEntity}, next: "post", notice: true},
+		"repeated and failed":   {repeat: world.Reply{Status: http.StatusInternalServerError}, next: "post", notice: true},
+		"dead-lettered":         {settings: []string{"FORWARD_ON_UNKNOWN=deadletter"}, next: "dead-letter"},
+		"found not done":        {settings: withLookup, lookups: []world.Reply{{Status: http.StatusNotFound}}, next: "post"},
+		"found done at last":    {settings: withLookup, lookups: []world.Reply{inconclusive, inconclusive, {}}, next: "succeed"},
+	} {
+		world.RunCase(t, name, world.Options{}, func(_ *testing.T, w *world.World) {
+			w.Script("order", world.Reply{Hang: true}, tc.repeat, world.Reply{})
+			if tc.lookups != nil {
+				w.ScriptLookup("order", tc.lookups...)
+			}
+
+			killed := w.Start("killed", tc.settings...)
+			w.Publish("order", "order")
+			w.AwaitRequest("order", 1)
+			killed.Kill()
+
+			replicas := []*world.Replica{w.Start("second", tc.settings...), w.Start("third", tc.settings...)}
+			time.Sleep(5 * time.Minute)
+
+			w.WantLogged(1, takeoverWarning)
+			w.WantLogged(1, takeoverWarning, "level=WARN", "id=order", "attempt=1", "next="+tc.next)
+			w.Want("the reports", takeoversOf(replicas), takeoverReports{Metric: 1, Unknown: 1, Notice: tc.notice})
+
+			if name == "repeated" {
+				time.Sleep(15 * time.Minute)
+				w.Want("the reports later", takeoversOf(replicas), takeoverReports{Metric: 1, Unknown: 1})
+			}
+		})
+	}
+}
+
+func TestACleanDeployReportsNoTakeover(t *testing.T) {
+	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		w.Handle(world.Always(world.Reply{Delay: 3 * time.Second}))
+		ids := world.IDs("order", 40)
+
+		old := w.Start("old")
+		w.Publish(ids...)
+		time.Sleep(5 * time.Second)
+
+		replacement := w.Start("new")
+		old.Stop()
+		time.Sleep(3 * time.Minute)
+
+		w.WantOnce(ids...)
+		w.WantLogged(0, takeoverWarning)
+		w.Want("the reports", takeoversOf([]*world.Replica{replacement}), takeoverReports{})
+	})
+}
+
+// takeoverReports is what the metrics and pages of some replicas say together.
+type takeoverReports struct {
+	Metric  float64
+	Unknown uint64
+	Notice  bool
+}
+
+func takeoversOf(replicas []*world.Replica) (all takeoverReports) {
+	for _, r := range replicas {
+		all.Metric += r.Metric("rabbitonce_takeovers_total")
+		all.Unknown += r.Status().Queues[0].Counts["unknown"]
+
+		if strings.Contains(strings.Join(noticesOnThePage(r), "\n"), repeatNotice) {
+			all.Notice = true
+		}
+	}
+	return all
+}

@@ -1,0 +1,25 @@
+package delivery
+
+// reportTakeover reports the unknown outcome of the expired claim that this attempt has taken over, if there is one.
+// next is what the attempt has made of it: StepPost, StepSucceed or StepDeadLetter. Only the first call reports.
+//
+// Call it once the claim can no longer be released. A release restores the expired claim, which any replica then takes
+// over again, so an earlier report would count one crash many times.
+func (a *Attempt) reportTakeover(next Step) {
+	d := a.deliverer
+	if d.Cfg.Forward.LongWork() {
+		return // package jobs reports it, as a job that fell silent
+	}
+
+	if a.reportedTakeover || !a.Claim.Lease.TookOver() {
+		return
+	}
+	a.reportedTakeover = true
+
+	foundNotDone := a.lookup.asked
+	if next == StepPost && !foundNotDone {
+		d.Telemetry.NoteRepeatAfterTakeover()
+	}
+
+	d.Telemetry.TookOver(a.Message, a.Claim.Record.Attempts-1, string(next))
+}

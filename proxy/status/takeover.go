@@ -1,0 +1,23 @@
+package status
+
+import "time"
+
+// repeatShownFor is how long a repeat after a takeover has a notice: as long as RabbitonceUnknownOutcomes fires.
+const repeatShownFor = 15 * time.Minute
+
+// repeatedAfterTakeover returns a notice if a crash may have doubled work within repeatShownFor.
+func repeatedAfterTakeover(s Snapshot) *Notice {
+	last := s.LastRepeatAfterTakeover
+	if last == nil || time.Since(*last) > repeatShownFor {
+		return nil
+	}
+
+	return &Notice{
+		What: "messages were sent again after a crash",
+		Meanwhile: "Their first requests had no recorded result, so the work may be done twice. " +
+			"The last was sent at " + Clock(*last) + ". This notice ends 15 minutes later.",
+		Remedy: "If the service stores each Idempotency-Key, do nothing. " +
+			`Otherwise search the log for "its replica crashed", and check those IDs in the service. ` +
+			"To prevent such repeats, set FORWARD_ON_UNKNOWN=deadletter.",
+	}
+}
