@@ -245,6 +245,11 @@ identity: $(GOTESTSUM) ## test shared IDs with an inbox, idempotency libraries a
 	@.ci/install clients
 	@$(SERVER_TEST) -tags stacks $(CHOSEN) $(SUITE)/stacks/identity
 
+repeat: RUNS = 20
+repeat: $(GOTESTSUM) ## repeat the tests in virtual time, to find those that fail by chance (RUNS=20, TEST=regexp)
+	@packages=$$(go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | awk '/synctest|kit.world/ { print $$1 }'); \
+		$(GO_TEST) -timeout 5h -count=$(RUNS) $(CHOSEN) $$packages
+
 verdicts: $(GOTESTSUM) ## check that verify's verdicts hold on a busy machine (RUNS=10)
 	@.ci/install
 	@.ci/install databases
