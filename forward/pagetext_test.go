@@ -16,6 +16,7 @@ func TestTheResponseBeginsWithTheCause(t *testing.T) {
 		"a redirect":       {303, "Location: /ticket/15?token=x", "", "redirect to /ticket/15"},
 		"a marked error":   {200, "", head + menu + `<div id=warning><b>Warning</b>: no summary</div>`, "New & old: Warning: no summary\n| Home"},
 		"after a banner":   {400, "", head + `<p role=alert>Update!<p class=errorlist>No title`, "New & old: No title Update!\n"},
+		"shown twice":      {200, "", head + `<p class=error>A<p>B<p class=error>A`, "New & old: A\n| B"},
 		"hidden errors":    {200, "", head + `<p class=error hidden>A<p class="error d-none">B<p class=error>C`, "New & old: C"},
 		"an unmarked one":  {200, "", head + "<nav>" + menu + "</nav>No title", "New & old\n| No title"},
 		"a server's error": {500, "", head + `<p class=error>line 3`, "New & old: line 3"},

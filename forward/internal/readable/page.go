@@ -102,8 +102,9 @@ type pageReader struct {
 func (r *pageReader) page() Page {
 	const genericTitle = "Error" // the Express framework gives every error page this title
 
+	messages := slices.Compact(slices.Concat(r.errors, r.warnings)) // a form may show its error above and below
 	heading := oneLine(r.title)
-	marked := oneLine(slices.Concat(r.errors, r.warnings)...)
+	marked := oneLine(messages...)
 	switch {
 	case heading == "" || heading == genericTitle:
 		heading = marked
