@@ -35,7 +35,7 @@ func TestConfigValidate(t *testing.T) {
 		"dead letter":      {func(c *Config) { c.OnUnknown, c.UnknownMax = UnknownDeadLetter, 0 }, nil},
 		"lookup":           {func(c *Config) { c.OnUnknown = "lookup" }, []string{"FORWARD_LOOKUP_URL is missing: FORWARD_ON_UNKNOWN=lookup needs it, like http://localhost:8080/payments/{id}"}},
 		"lookup, fine":     {func(c *Config) { c.OnUnknown, c.LookupURL = "lookup", "http://app/{queue}/{id}" }, nil},
-		"lookup, no id":    {func(c *Config) { c.LookupURL = "http://app/{queue}" }, []string{"FORWARD_LOOKUP_URL has no {id}: it must identify one message, like http://localhost:8080/payments/{id}"}},
+		"lookup, no id":    {func(c *Config) { c.LookupURL = "http://app/{queue}" }, []string{"FORWARD_LOOKUP_URL has no {id}: it must identify one message, like http://localhost:8080/payments/{id}; for a search, set FORWARD_LOOKUP_TEXT"}},
 		"lookup, by type":  {func(c *Config) { c.LookupURL = "http://app/{type}/{id}" }, []string{"FORWARD_LOOKUP_URL has the placeholder {type}: only {id} and {queue} are available in a lookup"}},
 		"lookup, no URL":   {func(c *Config) { c.LookupURL = "app/{id}" }, []string{"FORWARD_LOOKUP_URL " + errURLSyntax.Error()}},
 		"rate":             {func(c *Config) { c.Rate = -1 }, []string{"FORWARD_RATE is -1: set requests per second (at least 0.002), or leave it unset for no limit"}},
