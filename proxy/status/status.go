@@ -86,6 +86,8 @@ type Queue struct {
 	WithoutID *WithoutID       `json:"forwarded_without_id,omitempty"` // nil until a message is forwarded without an ID
 	SharedIDs *sharedid.Report `json:"shared_ids,omitempty"`           // nil until different messages have the same ID
 
+	LastRepeatAfterTakeover *time.Time `json:"last_repeat_after_takeover,omitempty"` // nil until a crash may have doubled work
+
 	DuplicateRun *duplicaterun.Report `json:"duplicate_run,omitempty"` // nil unless there was one recently
 
 	Counts  map[string]uint64  `json:"counts"`                 // by Tally, since the start
