@@ -8,6 +8,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/request/proxyprobe"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
 	"rabbitonce/proxy/pipeline/internal/service"
@@ -254,5 +255,15 @@ func isSameClaim(earlier, current *dedup.Record) bool {
 }
 
 func (d *Deliverer) logFoundDone(m *message.Message) {
+	var last message.DeadLetter
+	m.AddLastAnswer(&last)
+
+	// A search also finds an item that the service has stored and then refused, such as a declined payment.
+	serviceAnswered := last.Status != 0 && !proxyprobe.IsGatewayError(last.Status)
+	if serviceAnswered && d.Cfg.Forward.Searches() {
+		d.Telemetry.FoundDespiteAnswer(m, last)
+		return
+	}
+
 	d.Log.Info("an unknown outcome was found to be done", "id", m.LogID(), "by", string(d.Cfg.Forward.OnUnknown))
 }

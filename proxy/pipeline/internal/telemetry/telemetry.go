@@ -242,6 +242,16 @@ func (t *Telemetry) DeadLettered(m *message.Message, dead message.DeadLetter, de
 		"dead_letter_queue", deadLetterQueue)
 }
 
+// FoundDespiteAnswer warns that a search has overruled the service's last answer, which is given as for a dead letter.
+func (t *Telemetry) FoundDespiteAnswer(m *message.Message, last message.DeadLetter) {
+	t.log.Warn("the search finds a message whose answer was no success: it counts as done",
+		"id", m.LogID(),
+		"status", last.Status,
+		"error", last.Problem,
+		t.responseField(last),
+		"hint", "look at its item in the service. If that has failed, let FORWARD_LOOKUP_URL leave out states that mean failure")
+}
+
 // responseField returns the first line of a dead letter's response, or an empty field, which the log omits. A body can
 // quote the message. It is logged only with the settings for an application that cannot be made to log the cause itself.
 func (t *Telemetry) responseField(dead message.DeadLetter) slog.Attr {

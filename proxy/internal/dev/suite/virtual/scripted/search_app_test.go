@@ -21,7 +21,7 @@ const (
 var (
 	searchingByMark = world.Options{Environ: []string{
 		"FORWARD_ON_UNKNOWN=lookup", searchAt + "{mark}", "FORWARD_LOOKUP_TEXT={mark}", "FORWARD_HEADERS=X-Ref: {mark}",
-		"FORWARD_HEALTH_PATH=/health", "FORWARD_TIMEOUT=5s", "RETRY_BACKOFF=1s,4s",
+		"FORWARD_HEALTH_PATH=/health", "FORWARD_TIMEOUT=5s", "RETRY_BACKOFF=1s,4s", "FORWARD_STATUS_UNKNOWN=499,500,502,504",
 	}}
 	searchingByID = []string{searchAt + "{id}", "FORWARD_LOOKUP_TEXT=<li>{id}</li>", "FORWARD_HEADERS=X-Ref: {id}"}
 )

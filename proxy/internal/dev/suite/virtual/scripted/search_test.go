@@ -353,3 +353,36 @@ func TestTheTestsOfASearchAreFew(t *testing.T) {
 		w.Want("when paused", getsDuring(quietMinutes), 0)
 	})
 }
+
+func TestASearchThatOverrulesAnAnswerWarns(t *testing.T) {
+	const overruled = "the search finds a message whose answer was no success"
+
+	for name, c := range map[string]struct {
+		replies  []world.Reply // the last one stores an item
+		warnings int
+	}{
+		"no done text":     {[]world.Reply{{Status: 200, Body: "declined"}}, 1},
+		"a late rejection": {[]world.Reply{{Drop: true}, {Status: 422, Body: "declined"}}, 1},
+		"a 500":            {[]world.Reply{{Status: 500, Body: "declined"}}, 1},
+		"a gateway's 504":  {[]world.Reply{{Status: 504}}, 0},
+		"no answer":        {[]world.Reply{{Drop: true}}, 0},
+	} {
+		runSearch(t, name, func(w *world.World, app *searchApp) {
+			last := len(c.replies) - 1
+			w.Handle(func(r world.Request) world.Reply {
+				if r.Earlier >= last {
+					app.store(r)
+				}
+				return c.replies[min(r.Earlier, last)]
+			})
+
+			w.Start("first", "FORWARD_DONE_TEXT=paid")
+			w.Publish("payment")
+			time.Sleep(time.Minute)
+
+			app.wantExact("payment")
+			w.WantLogged(c.warnings, overruled)
+			w.WantLogged(c.warnings, overruled, "level=WARN", "id=payment", fmt.Sprint("status=", c.replies[last].Status), "response=declined")
+		})
+	}
+}
