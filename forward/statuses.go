@@ -148,6 +148,12 @@ func (c *Config) outcomes() statusTable {
 	return table
 }
 
+// ListsStatus reports whether any FORWARD_STATUS_* setting lists status.
+func (c *Config) ListsStatus(status int) bool {
+	_, listed := c.listedOutcome(status)
+	return listed
+}
+
 // listedOutcome returns the outcome that a FORWARD_STATUS_* setting gives to status, if any setting lists it.
 func (c *Config) listedOutcome(status int) (outcome Outcome, listed bool) {
 	for _, list := range c.statusLists() {

@@ -23,6 +23,7 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 		q.DeadLetterQueue = "" // the broker's dead-letter exchange decides where dead letters go
 		c.warnOfUncheckedReject(&q)
 	}
+	c.warnOfUnsearched500(&q)
 	c.warnOfUnusedHealthStatus(&q)
 	c.warnOfRepeatsWithoutDoneText(&q)
 	q.checkQueueNames(env)

@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"net/http"
 	"strings"
 )
 
@@ -23,4 +24,11 @@ func (q *Queue) validateSearch() []error {
 	}
 	return []error{errors.New("FORWARD_LOOKUP_TEXT must contain {mark}, {id}, or the only place in DEDUP_ID_FROM: " +
 		"otherwise another message's work could count as done")}
+}
+
+func (c *Config) warnOfUnsearched500(q *Queue) {
+	if q.Forward.Searches() && !q.Forward.ListsStatus(http.StatusInternalServerError) {
+		c.warnf("queue %s retries a 500 without a search, although the service may have saved the work: "+
+			"add 500 to FORWARD_STATUS_UNKNOWN, or to FORWARD_STATUS_FAIL if a 500 never leaves work behind", q.Name)
+	}
 }

@@ -10,12 +10,12 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/configtest"
 )
 
-func TestSearchSettings(t *testing.T) {
-	sound := []string{
-		"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=http://app/?token=hunter2&q={mark}", "FORWARD_LOOKUP_TEXT={mark}",
-		"FORWARD_HEADERS=X-Ref: {mark}", "FORWARD_HEALTH_PATH=/me",
-	}
+var soundSearch = []string{
+	"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=http://app/?token=hunter2&q={mark}", "FORWARD_LOOKUP_TEXT={mark}",
+	"FORWARD_HEADERS=X-Ref: {mark}", "FORWARD_HEALTH_PATH=/me",
+}
 
+func TestSearchSettings(t *testing.T) {
 	for settings, want := range map[string]string{
 		`FORWARD_LOOKUP_TEXT="ref":"{id}"`:                      "",
 		`FORWARD_LOOKUP_TEXT={"ref":"{queue}-{id}"}`:            "",
@@ -40,11 +40,27 @@ func TestSearchSettings(t *testing.T) {
 		"FORWARD_LOOKUP_TEXT=[{json:/n}] DEDUP_ID_FROM=type+json:/n":       "another message's work",
 		"FORWARD_LOOKUP_TEXT=[{json:/n}] DEDUP_ID_FROM=message-id,json:/n": "another message's work",
 	} {
-		_, problems := config.Parse(configtest.Env(slices.Concat(sound, strings.Fields(settings))...))
+		_, problems := config.Parse(configtest.Env(slices.Concat(soundSearch, strings.Fields(settings))...))
 
 		got := fmt.Sprint(problems)
 		if (want == "") != (len(problems) == 0) || !strings.Contains(got, want) || strings.Contains(got, "hunter2") {
 			t.Errorf("%s: %s, want %q and no token", settings, got, want)
+		}
+	}
+}
+
+func TestASearchThatSkipsA500IsWarnedOf(t *testing.T) {
+	for setting, want := range map[string]bool{
+		"FORWARD_STATUS_UNKNOWN=":        true,
+		"FORWARD_STATUS_UNKNOWN=502,504": true,
+		"FORWARD_STATUS_UNKNOWN=499-502": false,
+		"FORWARD_STATUS_FAIL=500":        false,
+		"FORWARD_ON_UNKNOWN=deadletter":  false,
+	} {
+		cfg := configtest.Load(t, configtest.Env(append(slices.Clone(soundSearch), setting)...))
+
+		if got := strings.Contains(fmt.Sprint(cfg.Warnings), "retries a 500 without a search"); got != want {
+			t.Errorf("%s: warned %t, want %t", setting, got, want)
 		}
 	}
 }
