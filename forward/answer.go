@@ -85,6 +85,8 @@ func (p *post) needsHeader(status int) bool {
 
 // incompleteResult returns the result of an answer that broke off with err.
 func (p *post) incompleteResult(status int, body []byte, err error) Result {
+	p.gotTLSRefusal = isTLSRefusal(status, body)
+
 	return Result{
 		Outcome: Unknown,
 		Status:  status,

@@ -17,6 +17,8 @@ type BodyTemplate interface {
 	ContentType() string
 	// Secrets returns the texts that must not be shown if the service echoes them.
 	Secrets() []string
+	// Spellings returns the ways in which a body, or a service that echoes it, may write a text.
+	Spellings(text string) []string
 }
 
 // requestHeaderPrefix begins a placeholder for a line of FORWARD_HEADERS.

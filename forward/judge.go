@@ -92,6 +92,8 @@ func (p *post) classifyAnswer(status int, header http.Header, body []byte) Resul
 // the outcome Fail. A missing FORWARD_DONE_TEXT, or a proxy's ambiguous 503 page, makes it Unknown.
 // header is nil for a simple answer, which has no header that affects the outcome.
 func (p *post) applyBodyRules(result Result, header http.Header, body []byte) Result {
+	p.gotTLSRefusal = isTLSRefusal(result.Status, body)
+
 	failTextAt := p.client.findFailText(result.Status, body)
 	if failTextAt >= 0 && p.failTextApplies(result.Outcome, header) {
 		result.override(Fail, ErrFailText)

@@ -25,6 +25,7 @@ type post struct {
 	bodyBuffer    []byte // for rendering a small body
 	answerBuffer  []byte // for reading the answer's body
 	permitRefused bool   // the latest call of Request.Permit returned an error
+	gotTLSRefusal bool   // the answer has the words of a TLS listener, which redaction may remove from its excerpt
 }
 
 // Post sends a message at most once and returns the result. If ctx ends or the lease is lost, the outcome is
@@ -62,7 +63,7 @@ func (c *Client) Post(ctx context.Context, r *Request) Result {
 		result, _ = p.send(ctx) // only one retry
 	}
 
-	if err := c.detectWrongPort(ctx, &result); err != nil {
+	if err := c.detectWrongPort(ctx, &result, p.gotTLSRefusal); err != nil {
 		result = Result{Outcome: Unreachable, Err: err}
 	}
 	result.checkOffer(r.ReportURL)

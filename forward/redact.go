@@ -32,15 +32,47 @@ func (c *Client) findSecrets(custom []customHeader) []string {
 		if slices.Contains(publicHeaders, header.name) {
 			continue
 		}
-		for _, part := range header.value {
-			secrets = append(secrets, strings.TrimSpace(part.literal), basicPassword(part.literal))
-			secrets = append(secrets, strings.Fields(part.literal)...) // the token after Bearer or Basic
+		for _, secret := range headerSecrets(header) {
+			secrets = append(secrets, secret)
+			if c.config.Template != nil { // {request-header:NAME} puts it into the body
+				secrets = append(secrets, c.config.Template.Spellings(secret)...)
+			}
 		}
 	}
+
+	slices.Sort(secrets)
+	secrets = slices.Compact(secrets)
 
 	// Replacing a short secret first would leave visible the rest of a longer secret that contains it.
 	slices.SortFunc(secrets, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
 	return slices.DeleteFunc(secrets, func(secret string) bool { return len(secret) < minSecret })
+}
+
+// headerSecrets lists the fixed text of a header, and the parts of it that a service may show alone.
+func headerSecrets(header customHeader) (secrets []string) {
+	for _, part := range header.value {
+		secrets = append(secrets, strings.TrimSpace(part.literal), basicPassword(part.literal))
+		secrets = append(secrets, strings.Fields(part.literal)...) // the token after Bearer or Basic
+
+		if strings.EqualFold(header.name, "Cookie") {
+			secrets = append(secrets, cookieValues(part.literal)...)
+		}
+	}
+	return secrets
+}
+
+// cookieValues lists the values in a Cookie header, both encoded and decoded. Unlike http.ParseCookie, it accepts any text.
+func cookieValues(cookies string) (values []string) {
+	for cookie := range strings.SplitSeq(cookies, ";") {
+		_, value, _ := strings.Cut(cookie, "=")
+		value = strings.Trim(value, "\" \t")
+		values = append(values, value)
+
+		if decoded, err := url.PathUnescape(value); err == nil {
+			values = append(values, decoded)
+		}
+	}
+	return values
 }
 
 // urlSecrets lists the credentials and query values of a URL, both encoded and decoded.

@@ -87,3 +87,30 @@ func TestErrorsHideCredentials(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEchoShowsNoCookieAndNoTokenOfTheBody(t *testing.T) {
+	overBothProtocols(t, "a refusal", answerWith(422, "", "first== se|cond third TOKEN"), func(t *testing.T, url string) {
+		client := newTestClient(t, url, func(cfg *Config) {
+			cfg.Template = &repeatedToken{afterRender: func() {}}
+			cfg.Headers = "cookie: sid=first==; csrf=se%7Ccond;quoted=\"third\"\nX-Token: token"
+		})
+
+		wantEqual(t, "the response", "*** *** *** ***", string(client.Post(t.Context(), &Request{}).Response()))
+	})
+}
+
+func TestRedactionChangesNoOutcome(t *testing.T) {
+	for want, handler := range map[Outcome]http.HandlerFunc{
+		Done:        answerWith(200, "", "Saved"),
+		Fail:        answerWith(200, "", "Broken"),
+		Unreachable: answerWith(400, "", "The plain HTTP request was sent to HTTPS port"),
+	} {
+		client := newTestClient(t, newHTTPServer(t, handler).URL, func(cfg *Config) {
+			cfg.DoneText = "Saved"
+			cfg.FailText = "Broken"
+			cfg.Headers = "Cookie: a=Saved; b=Broken; c=plain"
+		})
+
+		checkOutcome(t, client.Post(t.Context(), &Request{}), want)
+	}
+}

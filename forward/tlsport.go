@@ -28,10 +28,9 @@ func isTLSAlert(data []byte) bool {
 	return bytes.HasPrefix(data, []byte{alertRecord, majorVersion})
 }
 
-// suggestsTLSPort reports whether an answer may come from a TLS listener instead of the service.
-func (r *Result) suggestsTLSPort() bool {
-	isRefusalPage := r.Status == http.StatusBadRequest && tlsRefusals.Match(r.Excerpt)
-	return isRefusalPage || errors.Is(r.Err, errTLSAlert)
+// isTLSRefusal reports whether an answer may come from a TLS listener instead of the service.
+func isTLSRefusal(status int, body []byte) bool {
+	return status == http.StatusBadRequest && tlsRefusals.Match(body[:min(len(body), maxTLSRefusal)])
 }
 
 var errTLSAlert = fmt.Errorf("%w, but a TLS alert", ErrNotHTTP)

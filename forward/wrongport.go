@@ -42,8 +42,8 @@ func notHTTPError(text string) error {
 
 // detectWrongPort probes the port if the result of a POST suggests that it does not speak plain HTTP. An error proves
 // that the request reached no service. If the result has an HTTP status, the client remembers that the port is right.
-func (c *Client) detectWrongPort(ctx context.Context, result *Result) error {
-	if result.suggestsTLSPort() {
+func (c *Client) detectWrongPort(ctx context.Context, result *Result, gotTLSRefusal bool) error {
+	if gotTLSRefusal || errors.Is(result.Err, errTLSAlert) {
 		if err := c.checkPlainHTTP(ctx); err != nil {
 			return err
 		}

@@ -113,6 +113,29 @@ func TestFixedValuesAreSecrets(t *testing.T) {
 	}
 }
 
+func TestQuotesInASecretAreSpelledAsInPHP(t *testing.T) {
+	secrets := fmt.Sprint(mustParse(t, `form:password=a'b"c`).Secrets())
+	must.Contain(t, secrets, "a&#039;b&quot;c", "a'b&quot;c")
+}
+
+func TestTheSpellingsOfAValueIncludeTheOneInTheBody(t *testing.T) {
+	const token = `a+b/c="d']\`
+
+	for setting, want := range map[string]string{
+		"form:t={request-header:T}": "t=***", "json:[{request-header:T}]": `["***"]`, "xml:<t>{request-header:T}</t>": "<t>***</t>",
+	} {
+		template := mustParse(t, setting)
+		body, err := template.Render(nil, nil, func(string) string { return token })
+		must.Succeed(t, err)
+
+		redacted := string(body)
+		for _, spelling := range template.Spellings(token) {
+			redacted = strings.ReplaceAll(redacted, spelling, "***")
+		}
+		must.Equal(t, setting, want, redacted)
+	}
+}
+
 func TestTheSizeLimit(t *testing.T) {
 	template := mustParse(t, "form:a={json:/0}")
 	messageOf := func(text string, count int) []byte { return []byte(`["` + strings.Repeat(text, count) + `"]`) }
