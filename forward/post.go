@@ -40,6 +40,10 @@ func (c *Client) Post(ctx context.Context, r *Request) Result {
 	if err != nil { // a retry would fail in the same way
 		return Result{Outcome: Reject, Err: err}
 	}
+	if err := c.checkQueryValues(r); err != nil {
+		return Result{Outcome: Reject, Err: err}
+	}
+
 	c.refreshHeaders()
 	c.warnings.checkHeaderCase(c.target.query, r)
 
