@@ -49,6 +49,7 @@ type Outcome struct {
 	Key      string // of the message's record
 	DeadID   string // of the dead letter that the message was redriven from, or ""
 	Requests int    // how many may have been sent since then
+	Unknown  int    // how many of those had an unknown outcome; exact up to 2
 }
 
 // NewResolver returns the resolver of a queue that has FORWARD_LOOKUP_TEXT. The caller must call Run.
@@ -133,7 +134,7 @@ func (r *Resolver) searchWithControls(ctx context.Context, terms Terms, outcome 
 // proveSight checks that the search would show the work in doubt. It returns a function that repeats the check.
 func (r *Resolver) proveSight(ctx context.Context, outcome Outcome) (again func(context.Context) error, err error) {
 	latest := r.witnesses.newest()
-	if latest == nil && outcome.Requests > 1 {
+	if latest == nil && outcome.Unknown > 1 {
 		return nil, ErrNoWitness
 	}
 	if latest == nil { // allow one resend, or an ordered queue could stop at its first message

@@ -32,7 +32,7 @@ import (
 func decideUnknown(record dedup.Record, tooOld bool, r rules) Decision {
 	if r.exemptsUnknown(record) && !tooOld {
 		// The outcome may be due to an outage, so it is recorded as a deferral and uses up no attempt.
-		earlierRetries := record.Deferred + 1 // the first unknown outcome was not recorded as a deferral
+		earlierRetries := record.Deferred + r.neverExempt() // those were not recorded as deferrals
 		backoffStep := earlierRetries + 1
 		decision := retryAfter(dedup.WaitUnknown, r.retry.Backoff.Step(backoffStep))
 		decision.Exempt = true

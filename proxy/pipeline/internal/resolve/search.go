@@ -31,7 +31,7 @@ func (s Search) Resolve(ctx, drainCtx context.Context, question delivery.Questio
 		return withoutSearch(question, err)
 	}
 
-	outcome := search.Outcome{Key: m.Key, DeadID: m.DeadID(), Requests: question.Requests}
+	outcome := search.Outcome{Key: m.Key, DeadID: m.DeadID(), Requests: question.Requests, Unknown: question.Record.Unknown}
 	finding, err := s.Resolver.Resolve(ctx, request, outcome)
 	if errors.Is(err, search.ErrUnsearchable) {
 		return withoutSearch(question, err)

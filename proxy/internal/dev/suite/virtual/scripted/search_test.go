@@ -386,3 +386,42 @@ func TestASearchThatOverrulesAnAnswerWarns(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAnUnknownOutcomeUsesUpTheResendWithoutAWitness(t *testing.T) {
+	for name, replies := range map[string][]world.Reply{
+		"deferred before": {{Status: 429}, {Hang: true}, {Status: 204}},
+		"failed before":   {{Status: 404}, {Hang: true}, {Status: 204}},
+		"deferred after":  {{Hang: true}, {Status: 429}, {Status: 204}},
+	} {
+		runSearch(t, name, func(w *world.World, _ *searchApp) {
+			w.Script("a", replies...)
+			w.Start("first", "ORDERING=queue")
+			w.Publish("a", "b")
+			time.Sleep(time.Minute)
+
+			w.WantDone("a", "b")
+			w.WantFinished()
+		})
+	}
+
+	runSearch(t, "a login page answers", func(w *world.World, app *searchApp) {
+		w.Handle(func(r world.Request) world.Reply {
+			if r.ID != "a" || r.Earlier >= 4 {
+				return app.post(r)
+			}
+
+			app.set(searchFaults{loggedOut: true})
+			time.AfterFunc(3*time.Second, func() { app.set(searchFaults{}) })
+			return world.Reply{Status: 200, Body: "Log in"}
+		})
+
+		w.Start("first", "FORWARD_STATUS_DONE=204", "RETRY_MAX_ATTEMPTS=2")
+		w.Publish("a")
+		time.Sleep(2 * time.Minute)
+		w.Want("requests without a witness", len(w.Requests("a")), 2)
+
+		w.Publish("witness")
+		time.Sleep(2 * time.Minute)
+		app.wantExact("a") // the pages have not used up its attempts
+	})
+}
