@@ -36,6 +36,8 @@ type Request struct {
 	// the outcome is Unreachable and Result.Err wraps the error. Permit is called again after a failure, because its
 	// error explains an aborted request.
 	Permit func() error
+	// Sent, if set, is called once the first bytes may have left, before the answer is read.
+	Sent func()
 	// Lease, if set, aborts the request when it is lost, like the end of the context.
 	Lease Lease
 	// ReportURL, if set, is sent as Delivery-Report and allows the outcome Accepted. It is a secret: never print it.

@@ -200,6 +200,10 @@ func (p *post) roundTrip(ctx context.Context, conn *conn) (result Result, began,
 		return p.unreachable(ctx, writeErr), false, false
 	}
 
+	if p.request.Sent != nil {
+		p.request.Sent()
+	}
+
 	if writeErr == nil && len(p.largeBody) > 0 {
 		result, reusable = p.writeBodyAndReadAnswer(ctx, conn)
 		return result, true, reusable

@@ -202,3 +202,17 @@ func TestSmallRequestIsOneWrite(t *testing.T) {
 		}
 	}
 }
+
+func TestSentIsCalledOnlyForARequestThatLeaves(t *testing.T) {
+	server := newHTTPServer(t, answerWith(200, "Connection: close", ""))
+	client := newTestClient(t, server.URL)
+	calls := 0
+	request := &Request{Sent: func() { calls++ }}
+
+	checkOutcome(t, client.Post(t.Context(), request), Done)
+	wantEqual(t, "calls after a success", 1, calls)
+
+	request.Permit = func() error { return ErrTimeout }
+	checkOutcome(t, client.Post(t.Context(), request), Unreachable)
+	wantEqual(t, "calls after a refusal", 1, calls)
+}

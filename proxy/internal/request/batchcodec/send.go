@@ -57,6 +57,7 @@ func newBatchRequest(messages []*forward.Request, body []byte) *forward.Request 
 		Timeout:     timeout,
 		Lease:       claims,
 		Permit:      claims.permit,
+		Sent:        claims.sent,
 	}
 }
 
@@ -90,4 +91,13 @@ func (c batchClaims) permit() error {
 		}
 	}
 	return nil
+}
+
+// sent calls the Sent of each message.
+func (c batchClaims) sent() {
+	for _, message := range c {
+		if message.Sent != nil {
+			message.Sent()
+		}
+	}
 }

@@ -125,6 +125,10 @@ func (s *Sender) newRequest(attemptNumber int, outcomeUnknown bool) (*forward.Re
 	if a.Claim.Lease != nil {
 		request.Lease = a.Claim.Lease
 		request.Permit = s.checkLease
+
+		if a.Claim.Lease.TookOver() {
+			request.Sent = func() { a.reportTakeover(StepPost) } // this replica may crash before the answer, too
+		}
 	}
 	return request, nil
 }

@@ -4,7 +4,8 @@ package delivery
 // next is what the attempt has made of it: StepPost, StepSucceed or StepDeadLetter. Only the first call reports.
 //
 // Call it once the claim can no longer be released. A release restores the expired claim, which any replica then takes
-// over again, so an earlier report would count one crash many times.
+// over again, so an earlier report would count one crash many times. A request that has left is released only if its
+// port turns out to speak another protocol, and the queue then stops until that is corrected.
 func (a *Attempt) reportTakeover(next Step) {
 	d := a.deliverer
 	if d.Cfg.Forward.LongWork() {

@@ -58,6 +58,28 @@ func TestATakeoverIsReportedOnce(t *testing.T) {
 	}
 }
 
+func TestEachRepeatOfACrashLoopIsReportedBeforeItsAnswer(t *testing.T) {
+	for name, settings := range map[string][]string{"single": nil, "batches": {"FORWARD_BATCH=10"}} {
+		world.RunCase(t, name, world.Options{Environ: settings}, func(_ *testing.T, w *world.World) {
+			w.Handle(world.Always(world.Reply{Hang: true}))
+			replica := w.Start("first")
+			w.Publish("order")
+			time.Sleep(5 * time.Second)
+
+			for earlier, next := range []string{"second", "third"} {
+				replica.Kill()
+				replica = w.Start(next)
+				time.Sleep(70 * time.Second) // the claim has expired, and the repeat has not timed out
+
+				w.Want("requests", len(w.Requests()), earlier+2)
+				w.WantLogged(earlier+1, takeoverWarning, "id=order", "next=post")
+				w.Want("the reports", takeoversOf([]*world.Replica{replica}), takeoverReports{Metric: 1, Unknown: 1, Notice: true})
+			}
+			replica.Kill()
+		})
+	}
+}
+
 func TestACleanDeployReportsNoTakeover(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Delay: 3 * time.Second}))
