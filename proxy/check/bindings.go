@@ -50,6 +50,29 @@ func readBindings(ctx context.Context, cfg *config.Config) (*policy.Bindings, er
 	return policy.ReadBindings(ctx, cfg)
 }
 
+// checkUnbound mentions a queue without any binding. That is no warning, because many publishers use the default exchange.
+func (c *queueCheck) checkUnbound(ctx context.Context) []finding {
+	name := c.queue.Name
+	if len(c.queue.Bind) > 0 || !c.policies.Knows(name) { // checkBindings reports what RABBITMQ_BIND lacks
+		return nil
+	}
+
+	ctx, cancel := withHalfTheTime(ctx)
+	defer cancel()
+
+	subject := findingSubject("bindings of " + name)
+	isBound, err := policy.HasBindings(ctx, c.cfg, name)
+
+	switch {
+	case err != nil:
+		return []finding{subject.info("not checked: %v", err)}
+	case !isBound:
+		return []finding{subject.info("none, so only messages that are sent to the queue's name through the default exchange arrive. " +
+			"If your publishers use another exchange, set RABBITMQ_BIND")}
+	}
+	return nil
+}
+
 // bindingCheck checks RABBITMQ_BIND of one queue.
 type bindingCheck struct {
 	subject findingSubject

@@ -106,6 +106,7 @@ func checkQueues(ctx context.Context, cfg *config.Config, client *broker.Broker)
 			members:  members,
 		}
 		checks = append(checks, check.run, func() []finding { return check.checkAcks(ctx) })
+		checks = append(checks, func() []finding { return check.checkUnbound(ctx) })
 	}
 	checks = append(checks, func() []finding { return checkBindings(ctx, cfg, conn) })
 

@@ -3,6 +3,7 @@ package policy
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"rabbitonce/proxy/config"
 )
@@ -37,6 +38,18 @@ func ReadBindings(ctx context.Context, cfg *config.Config) (*Bindings, error) {
 		}
 	}
 	return read, nil
+}
+
+// HasBindings reports whether an exchange other than the default exchange routes to a queue.
+func HasBindings(ctx context.Context, cfg *config.Config, queue string) (bool, error) {
+	api, err := newClient(cfg)
+	if err != nil {
+		return false, err
+	}
+	defer api.http.CloseIdleConnections()
+
+	all, err := api.bindingsTo(ctx, queue)
+	return slices.ContainsFunc(all, func(b binding) bool { return b.Source != defaultExchange }), err
 }
 
 // BindingState is how a wanted binding compares with the broker.
