@@ -391,7 +391,7 @@ components:
     QueueStatus:
       description: "One queue in this replica, with the settings in effect"
       type: object
-      required: [name, consumer, service, dead_letter_publishing, wait_queue_publishing, dead_letter_queue, prefetch, concurrency, posts_in_flight, waiting, symptoms, counts, rates, dead_letters_by_reason]
+      required: [name, consumer, service, dead_letter_publishing, wait_queue_publishing, dead_letter_queue, prefetch, concurrency, posts_in_flight, waiting, symptoms, backlog, counts, rates, dead_letters_by_reason]
       properties:
         name: {type: string}
         consumer: {$ref: '#/components/schemas/Part', description: "up while the queue is consumed"}
@@ -434,6 +434,7 @@ components:
         messages_in_wait_queues: {type: integer, description: "at the last count, including scheduled tasks; only when there are any"}
         queues_down: {type: object, additionalProperties: {type: string}, description: "why each wait or dead-letter queue is down, by its name; only with RABBITMQ_MANAGEMENT_URL"}
         lost_consumer: {type: string, description: "only while the broker keeps the messages of a consumer whose node was lost; with ORDERING, held_by has it instead"}
+        backlog: {$ref: '#/components/schemas/Backlog'}
         symptoms: {$ref: '#/components/schemas/Symptoms'}
         oldest_post: {type: string, format: date-time, description: "when the oldest request in flight was sent; only while there is one"}
         retrying: {type: integer, description: "messages that did not succeed here and will be retried; only when there are any, and 100 at most"}
@@ -487,6 +488,16 @@ components:
         count: {type: integer, description: "answers of this kind"}
         since: {type: string, format: date-time}
         last: {type: string, format: date-time}
+    Backlog:
+      description: "The queue as a whole, renewed every 30 seconds; see docs/3-run/monitoring.md#the-queue-as-a-whole"
+      type: object
+      required: [falling_behind, not_moving, other_consumers]
+      properties:
+        ready: {type: integer, description: "messages waiting in RabbitMQ; absent without a count"}
+        work_seconds: {type: number, description: "about how long all replicas will need for them; absent if unknown"}
+        falling_behind: {type: boolean}
+        not_moving: {type: boolean}
+        other_consumers: {type: integer, description: "lasting consumers that are not replicas; 0 in observe mode"}
     Symptoms:
       description: "How late the work is, and what share of requests succeeds; see docs/3-run/monitoring.md#symptoms"
       type: object
@@ -567,6 +578,7 @@ components:
         holds: {type: string, enum: [retries, all], description: "with retries, new messages pass"}
         since: {type: string, format: date-time}
         next: {type: string, format: date-time, description: "when the pause ends, and a held message is tried"}
+        yielding: {type: boolean, description: "present while the replica leaves the messages to other consumers"}
         in_a_row: {type: integer, description: "failed attempts in a row"}
         last: {type: string, description: "how the last one ended"}
         hint: {type: string, description: "what to change"}
@@ -616,6 +628,8 @@ components:
         dead_letters_without_id: {type: integer, description: "since the start of the process; they are not among the messages"}
         jobs: {type: array, items: {$ref: '#/components/schemas/Job'}, description: "running jobs, oldest first"}
         consuming: {type: boolean, description: "present while the queue is consumed"}
+        messages_ready: {type: integer, description: "messages waiting in RabbitMQ; absent without a count"}
+        backlog: {$ref: '#/components/schemas/Backlog'}
         losses: {type: array, items: {type: string}, description: "wait and dead-letter queues that disappeared"}
         dead_letters_waiting: {type: integer, description: "as in QueueStatus"}
     SentRequest:

@@ -505,6 +505,76 @@ tests:
       - eval_time: 15m
         alertname: RabbitonceMostRequestsFail
         exp_alerts: []
+  - name: 'RabbitonceNotMoving: a new replica does not know yet'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_queue_not_moving{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0x4 1x10'
+      - series: 'rabbitonce_queue_not_moving{job="rabbitonce", instance="b:8085", queue="orders"}'
+        values: '0x15'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: RabbitonceNotMoving
+        exp_alerts: []
+      - eval_time: 7m
+        alertname: RabbitonceNotMoving
+        exp_alerts:
+          - exp_labels: {job: 'rabbitonce', queue: 'orders', severity: 'critical'}
+            exp_annotations:
+              summary: 'Queue orders is not moving'
+              description: 'Messages are ready in the queue orders, but for 10 minutes no replica has finished one or worked on one in time.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceNotMoving.md'
+  - name: 'RabbitonceFallingBehind: a new replica does not know yet'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_queue_falling_behind{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0x4 1x10'
+      - series: 'rabbitonce_queue_falling_behind{job="rabbitonce", instance="b:8085", queue="orders"}'
+        values: '0x15'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: RabbitonceFallingBehind
+        exp_alerts: []
+      - eval_time: 7m
+        alertname: RabbitonceFallingBehind
+        exp_alerts:
+          - exp_labels: {job: 'rabbitonce', queue: 'orders', severity: 'warning'}
+            exp_annotations:
+              summary: 'Queue orders is falling behind'
+              description: 'The queue orders has a backlog of more than 5 minutes of work, which does not shrink.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceFallingBehind.md'
+  - name: 'RabbitonceOtherConsumer: a new replica does not know yet'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_queue_other_consumers{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0x4 1x10'
+      - series: 'rabbitonce_queue_other_consumers{job="rabbitonce", instance="b:8085", queue="orders"}'
+        values: '0x15'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: RabbitonceOtherConsumer
+        exp_alerts: []
+      - eval_time: 7m
+        alertname: RabbitonceOtherConsumer
+        exp_alerts:
+          - exp_labels: {job: 'rabbitonce', queue: 'orders', severity: 'warning'}
+            exp_annotations:
+              summary: 'Queue orders has a consumer that is not a replica'
+              description: 'Another program, or a replica with another store, consumes the queue orders. During a migration, this is expected.'
+              runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceOtherConsumer.md'
+  - name: 'RabbitonceStuck: a long request after an idle hour'
+    interval: 1m
+    input_series:
+      - series: 'rabbitonce_waiting{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0x70'
+      - series: 'rabbitonce_posts_in_flight{job="rabbitonce", instance="a:8085", queue="orders"}'
+        values: '0x60 1x9'
+      - series: 'rabbitonce_deliveries_total{job="rabbitonce", instance="a:8085", queue="orders", outcome="done"}'
+        values: '5x70'
+    alert_rule_test:
+      - eval_time: 69m
+        alertname: RabbitonceStuck
+        exp_alerts: []
   - name: 'RabbitonceStuck: held, and none ends'
     interval: 1m
     input_series:

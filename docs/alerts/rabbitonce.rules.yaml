@@ -88,11 +88,42 @@ groups:
           description: 'For 5 minutes, more requests of the queue {{ $labels.queue }} have failed or been refused than have succeeded.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceMostRequestsFail.md
 
+      # Each replica judges the whole queue for the next three rules, because that needs its settings and the list of replicas.
+      - alert: RabbitonceNotMoving
+        expr: max by (job, queue) (rabbitonce_queue_not_moving) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Queue {{ $labels.queue }} is not moving
+          description: 'Messages are ready in the queue {{ $labels.queue }}, but for 10 minutes no replica has finished one or worked on one in time.'
+          runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceNotMoving.md
+
+      - alert: RabbitonceFallingBehind
+        expr: |
+          max by (job, queue) (rabbitonce_queue_falling_behind) > 0
+            unless max by (job, queue) (rabbitonce_queue_not_moving) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Queue {{ $labels.queue }} is falling behind
+          description: 'The queue {{ $labels.queue }} has a backlog of more than 5 minutes of work, which does not shrink.'
+          runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceFallingBehind.md
+
+      - alert: RabbitonceOtherConsumer
+        expr: max by (job, queue) (rabbitonce_queue_other_consumers) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Queue {{ $labels.queue }} has a consumer that is not a replica
+          description: 'Another program, or a replica with another store, consumes the queue {{ $labels.queue }}. During a migration, this is expected.'
+          runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceOtherConsumer.md
+
       # A move to a wait queue counts as progress here, because a scheduled task makes no other.
       - alert: RabbitonceStuck
         expr: |
-          sum by (job, instance, queue) (rabbitonce_waiting + rabbitonce_posts_in_flight) > 0
+          min_over_time(sum by (job, instance, queue) (rabbitonce_waiting + rabbitonce_posts_in_flight)[15m:1m]) > 0
             and sum by (job, instance, queue) (increase(rabbitonce_deliveries_total{outcome!="returned"}[15m])) == 0
+            unless on (job, instance, queue) rabbitonce_working == 1
             unless on (job, instance, queue) rabbitonce_queue_paused{why=~"admin|drain|pre-stop"} == 1
         for: 5m
         labels: {severity: critical}

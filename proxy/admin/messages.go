@@ -1,12 +1,14 @@
 package admin
 
 import (
+	"cmp"
 	"slices"
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
 	"rabbitonce/proxy/internal/base/remedy"
+	"rabbitonce/proxy/internal/request/backlog"
 	"rabbitonce/proxy/status"
 )
 
@@ -25,6 +27,9 @@ type FailuresAnswer struct {
 	Losses    []string     `json:"losses,omitempty"` // wait and dead-letter queues that disappeared
 
 	DeadLettersWaiting *int `json:"dead_letters_waiting,omitempty"` // as in /status
+
+	Ready   *int           `json:"messages_ready,omitempty"` // in the broker; nil when unknown
+	Backlog backlog.Report `json:"backlog,omitzero"`         // as in /status
 
 	ProcessWarnings []string `json:"process_warnings,omitempty"`
 	SetupWarnings   []string `json:"setup_warnings,omitempty"` // of the queue
@@ -70,6 +75,8 @@ func (a *api) listFailures(r *request) (any, error) {
 		Losses:             r.queue.Losses(),
 		Jobs:               r.queue.Jobs(),
 		DeadLettersWaiting: snapshot.DeadLettersWaiting,
+		Ready:              cmp.Or(snapshot.Depth, snapshot.Backlog.Ready),
+		Backlog:            snapshot.Backlog,
 		ProcessWarnings:    snapshot.Status.Warnings,
 		SetupWarnings:      snapshot.SetupWarnings,
 	}, nil

@@ -22,6 +22,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/processtest"
+	"rabbitonce/proxy/internal/request/backlog"
 	"rabbitonce/proxy/internal/request/sharedid"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/internal/tools/retrynow"
@@ -64,6 +65,7 @@ func apiSchemas() map[string]reflect.Type {
 		"Unlisted":  reflect.TypeFor[statuspkg.Unlisted](),
 		"SlowStore": reflect.TypeFor[statuspkg.SlowStore](),
 		"Symptoms":  reflect.TypeFor[symptom.Report](),
+		"Backlog":   reflect.TypeFor[backlog.Report](),
 		"SharedIDs": reflect.TypeFor[sharedid.Report](),
 		"WithoutID": reflect.TypeFor[statuspkg.WithoutID](),
 		"Advice":    reflect.TypeFor[advice.Advice](), "Place": reflect.TypeFor[advice.PlaceFacts](),

@@ -60,6 +60,7 @@ Exit code 0 if there is a record or a dead letter; 1 if there is neither or the 
 type messageReport struct {
 	admin.RecordsAnswer
 	deadLetterFindings
+	backlogFindings
 }
 
 // inspectMessage prints the records and dead letters of one message ID, and what the running process knows of it.
@@ -82,6 +83,8 @@ func inspectMessage(ctx context.Context, c *invocation, query *inspect.Query, st
 		err = nil // dead-lettering ordinarily deletes the record
 	} else if noRecord && len(report.longerIDCommands) > 0 {
 		err = partialIDError(query, report.longerIDCommands)
+	} else if noRecord {
+		report.backlogFindings = findBacklog(ctx, c, query)
 	}
 
 	if c.json {
@@ -103,6 +106,7 @@ func inspectMessage(ctx context.Context, c *invocation, query *inspect.Query, st
 		c.printf("%s\n", c.pasteableRecord(query.Queue, record).Text(query.Queue))
 	}
 	printDeadLetterFindings(c, report.deadLetterFindings, commands, time.Now())
+	printBacklogFindings(c, report.backlogFindings)
 	printReplicaState(c, report.RecordsAnswer, time.Now())
 	return err
 }

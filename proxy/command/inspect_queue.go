@@ -73,6 +73,8 @@ func eventOfFailure(f status.RecentFailure) event.Name {
 func printQueue(c *invocation, state admin.FailuresAnswer, now time.Time) {
 	c.printf("queue %s: %d request(s) in flight, %d message(s) waiting in this replica\n",
 		answer.Printable(state.Queue), state.InFlight, state.Waiting)
+	printReady(c, state)
+
 	for _, notice := range state.MarkedNotices() {
 		printNotice(c, state.Queue, notice)
 	}
@@ -113,6 +115,19 @@ func withoutPointerToInspect(advice remedy.Text) (rest remedy.Text) {
 		rest += sentence
 	}
 	return rest
+}
+
+// printReady prints how many messages wait in the broker, and how long they will take, as far as that is known.
+func printReady(c *invocation, state admin.FailuresAnswer) {
+	if state.Ready == nil {
+		return
+	}
+
+	estimate := ""
+	if workTime := state.Backlog.WorkTime(); workTime > 0 && *state.Ready > 0 {
+		estimate = ", which will take about " + format.Duration(workTime)
+	}
+	c.printf("%d message(s) ready in the broker%s\n", *state.Ready, estimate)
 }
 
 // printNotice prints a problem of the queue, its effect, its remedy and the error behind it, if any.

@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/request/backlog"
 	"rabbitonce/proxy/internal/request/duplicaterun"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/request/sharedid"
@@ -135,6 +136,37 @@ func TestConditions(t *testing.T) {
 		"no work queue":     {func(s snapshot) { s.Jobs = &status.Jobs{Consumer: refused} }, "work-queue", consumed, []string{"work queue", "dial tcp: refused"}},
 		"too large":         {func(s snapshot) { s.SetAside = 1 }, "set-aside", consumed, []string{"too large", "max_message_size"}},
 		"no memory":         {func(s snapshot) { s.Memory = &status.Dependency{Problem: "mails holds 28.0 MiB"} }, "memory", slowed, []string{"memory", "GOMEMLIMIT", "mails holds 28.0 MiB"}},
+
+		"falling behind": {
+			func(s snapshot) { s.Backlog = backlog.Report{Ready: new(392), WorkSeconds: 655, FallingBehind: true} },
+			"falling-behind", consumed,
+			[]string{"falling behind", "392 messages ready, which will take about 11 min", "FORWARD_RATE"},
+		},
+		"draining": {
+			func(s snapshot) { s.Backlog = backlog.Report{Ready: new(392), WorkSeconds: 655} },
+			"", consumed,
+			[]string{"", "<b>about 11 min</b> of backlog"},
+		},
+		"not moving": {
+			func(s snapshot) { s.Backlog = backlog.Report{Ready: new(3), FallingBehind: true, NotMoving: true} },
+			"not-moving", stopped,
+			[]string{"not moving", "3 messages ready", "list_consumers"},
+		},
+		"not moving for a known cause": {
+			func(s snapshot) { s.Backlog.NotMoving, s.Service = true, refused },
+			"service", stopped,
+			[]string{"cannot be reached"},
+		},
+		"another consumer": {
+			func(s snapshot) { s.Backlog.OtherConsumers = 2 },
+			"other-consumers", consumed,
+			[]string{"not a replica", "2 consumers", "migration"},
+		},
+		"alarm under the brake": {
+			func(s snapshot) { s.BrokerAlarm, s.Brake, s.Waiting, s.Retrying = "low on memory", &brake, 16, 16 },
+			"broker-alarm brake", slowed,
+			[]string{"alarm holds the retries", "low on memory"},
+		},
 
 		"most fail": {
 			showing(symptom.Report{Succeeded: 4, Failed: 68, PeriodSeconds: 60, MostRequestsFail: true}),

@@ -57,6 +57,9 @@ func queueFigures(q queueView) g.Group {
 	if q.Depth != nil { // the length of the queue is known
 		figures = append(figures, figure(format.Number(*q.Depth), "in the queue"))
 	}
+	if workTime := q.Backlog.WorkTime(); workTime > 0 {
+		figures = append(figures, figure("about "+format.Duration(workTime), "of backlog"))
+	}
 	if q.InWaitQueues > 0 {
 		figures = append(figures, figure(format.Number(q.InWaitQueues), "in wait queues"))
 	}

@@ -69,6 +69,7 @@ func (w *wiring) addMetrics() {
 	})
 
 	w.addSymptomMetrics()
+	w.addBacklogMetrics()
 	w.addPauseCauses()
 	w.addBrakeGauges()
 }

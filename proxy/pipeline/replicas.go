@@ -48,10 +48,7 @@ func (q *Queue) activity() replicas.Activity {
 
 	activity := replicas.Activity{
 		Jobs:      len(q.Jobs()), // counted after the deliveries, because a delivery may be starting a job
-		Consumers: q.source.Keeper.OwnConsumers(),
-	}
-	if !hasSession && !hasDeliveries { // the broker may count a cancelled consumer until its deliveries are settled
-		activity.Consumers-- // leaves the keepalive consumer, if there is one
+		Consumers: q.source.OwnConsumers(),
 	}
 
 	switch {

@@ -44,6 +44,10 @@ func (q *Queue) Status() status.Queue {
 		s.Oldest = &requests[0].Since // the list is sorted oldest first
 	}
 
+	if s.Brake != nil {
+		s.Brake.Yielding = q.source.IsYielding()
+	}
+
 	memory := q.source.Oversized.State.Status()
 	waitsForMemory := !memory.Up && len(s.Paused) == 0 // a paused queue waits for its resume instead
 	if waitsForMemory {
@@ -59,6 +63,7 @@ func (q *Queue) Status() status.Queue {
 	s.WrongBindings = q.loop.Guard.BindingMistakes()
 	s.FailedReplies = q.failedReplies()
 	s.Symptoms = q.symptoms.Report()
+	s.Backlog = q.source.Backlog.Report()
 	s.InWaitQueues = q.symptoms.InWaitQueues()
 	s.SharedIDs = q.source.Telemetry.SharedIDs()
 	s.DuplicateRun = q.source.Telemetry.DuplicateRun.Report()

@@ -15,6 +15,7 @@ import (
 	"rabbitonce/proxy/internal/rabbit/binding"
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/replicas"
+	"rabbitonce/proxy/internal/request/backlog"
 	"rabbitonce/proxy/internal/request/refusal"
 	"rabbitonce/proxy/internal/request/search"
 	"rabbitonce/proxy/internal/request/symptom"
@@ -49,6 +50,7 @@ type Shared struct {
 	Pool      broker.Pool
 	Policies  *policy.Reader   // nil if policies are not checked
 	Symptoms  *symptom.Monitor // may be nil
+	Backlogs  *backlog.Monitor // may be nil
 
 	Replies         delivery.Replies    // nil if no queue has REPLY_TO
 	Bindings        *binding.Connection // nil if no queue has RABBITMQ_BIND
@@ -123,6 +125,7 @@ type wiring struct {
 	lostConsumer *lostconsumer.Tracker
 
 	symptoms       *symptom.Queue
+	backlog        *backlog.Watch
 	telemetry      *telemetry.Telemetry
 	records        *delivery.Records
 	batchTransport *batching.Transport
@@ -182,6 +185,7 @@ func (w *wiring) build() (err error) {
 	w.deliverer = w.newDeliverer()
 
 	// Where deliveries come from.
+	w.backlog = w.newBacklogWatch()
 	w.source = w.newSource()
 	w.workQueue = w.newWorkQueue()
 	return nil

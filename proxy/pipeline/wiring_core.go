@@ -329,6 +329,7 @@ func (w *wiring) newSource() *consumer.Source {
 		Replies:   w.newReplyWatch(),
 		Keys:      &consumer.KeyWatch{Queue: w.cfg.Name, Log: w.log, Warnings: w.warnings},
 		Lost:      w.lostConsumer,
+		Backlog:   w.backlog,
 		Advisor:   w.newAdvisor(),
 		State:     w.sourceState,
 	}

@@ -70,6 +70,7 @@ func (p *Process) monitoringComponents(shared *pipeline.Shared) []component {
 	pingStore := func(ctx context.Context) { p.StoreGate.Watch(ctx, p.Store.Ping) }
 	watchSettings := func(ctx context.Context) { p.watchStoreSettings(ctx, p.Store.Warnings) }
 	watchSymptoms := func(ctx context.Context) { shared.Symptoms.Run(ctx, broker.New(p.Cfg).QueueDepths) }
+	watchBacklogs := func(ctx context.Context) { shared.Backlogs.Run(ctx, broker.New(p.Cfg).CountQueues) }
 	watchLosses := func(ctx context.Context) {
 		p.reportLastUseOfTable(ctx)
 		losses.run(ctx, p.StoreGate)
@@ -83,6 +84,7 @@ func (p *Process) monitoringComponents(shared *pipeline.Shared) []component {
 		{untilDrain: shared.Policies.Run},
 		{untilDrain: p.depths.run},
 		{untilDrain: p.deadLetters.run},
+		{untilDrain: watchBacklogs},
 		{untilDrain: watchSymptoms, close: shared.Symptoms.HandOver},
 	}
 }

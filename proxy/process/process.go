@@ -19,6 +19,7 @@ import (
 	"rabbitonce/proxy/internal/publish/reply"
 	"rabbitonce/proxy/internal/rabbit/binding"
 	"rabbitonce/proxy/internal/rabbit/policy"
+	"rabbitonce/proxy/internal/request/backlog"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/outbound"
 	"rabbitonce/proxy/pipeline"
@@ -52,6 +53,7 @@ type Process struct {
 	deadLetters *deadLetterWatch
 	replies     *reply.Sender // nil if no queue has REPLY_TO
 	draining    atomic.Bool
+	brokerAlarm atomic.Pointer[string] // nil unless the broker blocks publishers
 }
 
 // New builds a Process. It does not connect to anything.
@@ -144,6 +146,7 @@ func (p *Process) newShared(publisher *publish.Publisher) *pipeline.Shared {
 		Publisher: publisher,
 		Traces:    tracing.New(&p.Cfg.Traces, p.Cfg.Version, p.Log),
 		Symptoms:  new(symptom.Monitor),
+		Backlogs:  new(backlog.Monitor),
 		Tables:    table.NewPool(),
 		Policies:  policy.NewReader(p.Cfg, p.Log, p.Warnings, p.Registry),
 	}
@@ -204,6 +207,12 @@ func newHistory(queues []*pipeline.Queue) *status.History {
 // reportBrokerAlarm shows in every queue's status that no dead letter can be published, because the broker blocks
 // publishers during a memory or disk alarm. A nil err means that the alarm is over.
 func (p *Process) reportBrokerAlarm(err error) {
+	if err != nil {
+		p.brokerAlarm.Store(new(err.Error()))
+	} else {
+		p.brokerAlarm.Store(nil)
+	}
+
 	for _, queue := range p.Queues {
 		if err != nil {
 			queue.Dependencies().DeadLetters.Down(err)

@@ -21,6 +21,9 @@ func (p *Process) Status() status.Status {
 		Started:  p.started.UTC(),
 		Queues:   []status.Queue{}, // not nil, which would be null in JSON
 	}
+	if alarm := p.brokerAlarm.Load(); alarm != nil {
+		s.BrokerAlarm = *alarm
+	}
 
 	for _, component := range p.components {
 		if component.report != nil {

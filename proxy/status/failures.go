@@ -25,6 +25,9 @@ const heldRetriesEffect = "Either the service is broken, or only bad messages ha
 	"New messages are sent at once. Retries take turns, with pauses of up to 5 minutes, " +
 	"so that a wrong setting does not use up their attempts. The first success releases the brake."
 
+const yieldingEffect = "This replica leaves the messages to the queue's other consumers. " +
+	"After each pause of up to 5 minutes it asks for one message. The first success releases the brake."
+
 // brakeOn returns a notice if the queue holds retries or all messages, because too many failed in a row.
 func brakeOn(s Snapshot) *Notice {
 	brake := s.Brake
@@ -62,7 +65,17 @@ func brakeOn(s Snapshot) *Notice {
 			notice.Cause += ", so retries are held"
 		}
 	}
+
+	if brake.Yielding {
+		notice.Meanwhile = yieldingEffect
+	} else if s.hasHealthyPeer() {
+		notice.Advice += " If only this replica's service is broken, `rabbitonce pause QUEUE` leaves the messages to the other replicas."
+	}
 	return notice
+}
+
+func (s Snapshot) hasHealthyPeer() bool {
+	return slices.ContainsFunc(s.Replicas, func(r Replica) bool { return r.Name != s.Replica && r.State == StateConsuming })
 }
 
 // unrecordedResults returns a notice if messages were recently acknowledged without a record in the store.

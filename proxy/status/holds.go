@@ -3,13 +3,13 @@ package status
 import "rabbitonce/proxy/internal/request/proxyprobe"
 
 // holds lists the conditions in which rabbitonce itself stops a queue: a requested pause, and each hold of
-// pipeline/holds.go. The only other condition that stops a queue is ConditionBroker.
+// pipeline/holds.go. The only other conditions of a stopped queue are ConditionBroker and "not-moving".
 //
 // A queue that is not stopped can still send nothing. The names are those in [Conditions]:
 //   - The brake pauses between its trials ("brake").
 //   - Large messages wait for memory ("memory"), or are too large ever to fit ("set-aside").
 //   - The broker refuses copies, as in an alarm, and the messages that cannot move fill the prefetch
-//     ("dead-letter-publishing", "wait-queue-publishing").
+//     ("broker-alarm", "dead-letter-publishing", "wait-queue-publishing").
 //   - Unanswered requests take all worker slots ("hanging").
 //   - All messages wait for a retry ("waiting"), their key ("unclaimable") or the service's table ("table-unreadable",
 //     "table-transaction") or search ("search"). Under ORDERING, a message that waits holds those behind it.

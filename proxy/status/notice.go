@@ -85,6 +85,7 @@ const ConditionBroker = "broker"
 func Conditions() []Condition {
 	return append(holds(), []Condition{
 		{ConditionBroker, SeverityStopped, consumerDown},
+		{"broker-alarm", SeveritySlowed, alarmHoldsRetries},
 		{"brake", SeveritySlowed, brakeOn},
 		{"memory", SeveritySlowed, memoryShort},
 		{"bindings", SeverityWarning, bindingFails},
@@ -111,9 +112,12 @@ func Conditions() []Condition {
 		{"waiting", SeverityWarning, onlyRetries},
 		{"failing", SeverityWarning, mostRequestsFail},
 		{"late", SeverityWarning, workIsLate},
+		{"not-moving", SeverityStopped, notMoving},
+		{"falling-behind", SeverityWarning, fallingBehind},
 		{"shared-id", SeverityWarning, sharedIDs},
 		{"duplicates", SeverityWarning, onlyDuplicates},
 		{ConditionDeadLetters, SeverityWarning, deadLetters},
+		{"other-consumers", SeverityWarning, otherConsumers},
 		{"missing-id", SeverityWarning, missingIDObserved},
 		{"repeated", SeverityWarning, repeatedAfterTakeover},
 		{ConditionMissingIDChosen, SeverityInfo, missingIDChosen},

@@ -107,6 +107,21 @@ func memoryShort(s Snapshot) *Notice {
 	})
 }
 
+// alarmHoldsRetries returns a notice if failed messages cannot leave this process because of the broker's alarm.
+func alarmHoldsRetries(s Snapshot) *Notice {
+	holdsRetries := s.Waiting > 0 && (s.Retrying > 0 || !s.WaitQueues.Up)
+	if s.BrokerAlarm == "" || !holdsRetries || s.Ordered { // an ordered queue uses no wait queues
+		return nil
+	}
+
+	return &Notice{
+		What:      "the broker's memory or disk alarm holds the retries",
+		Meanwhile: "Retries cannot move to their wait queues. When they fill the prefetch, no other message is processed.",
+		Remedy:    "Free memory or disk on the broker, or raise its limit. Do not wait for the backlog to drain.",
+		Said:      s.BrokerAlarm,
+	}
+}
+
 const unpublishedDeadLettersEffect = "Dead letters wait in this process or in a wait queue, and are not sent to the service again. " +
 	"Other messages are " +
 	"processed, unless the wait queue refuses too and the waiting ones fill the prefetch."

@@ -5,6 +5,7 @@ import (
 
 	"rabbitonce/dedup/advice"
 	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/request/backlog"
 	"rabbitonce/proxy/internal/request/duplicaterun"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/request/sharedid"
@@ -27,6 +28,8 @@ type Status struct {
 	EnvFile    string      `json:"-"`                    // the path of --env-file, or ""
 	Outbox     *Outbox     `json:"outbox,omitempty"`     // nil without PUBLISH_TABLE_URL
 	StoreLoss  *StoreLoss  `json:"store_loss,omitempty"` // nil unless the store lost records within DEDUP_RETENTION
+
+	BrokerAlarm string `json:"-"` // why the broker blocks publishers, or ""
 }
 
 // The values of Status.State.
@@ -82,6 +85,7 @@ type Queue struct {
 	LostConsumer string            `json:"lost_consumer,omitempty"` // until when the broker keeps its messages; with ORDERING, see HeldBy
 
 	Symptoms symptom.Report `json:"symptoms"`
+	Backlog  backlog.Report `json:"backlog"`
 
 	WithoutID *WithoutID       `json:"forwarded_without_id,omitempty"` // nil until a message is forwarded without an ID
 	SharedIDs *sharedid.Report `json:"shared_ids,omitempty"`           // nil until different messages have the same ID
@@ -132,6 +136,8 @@ type Brake struct {
 	InARow int       `json:"in_a_row"`
 	Last   string    `json:"last"` // the latest failure, such as "fail (status 500)"
 	Hint   string    `json:"hint"`
+
+	Yielding bool `json:"yielding,omitempty"` // the replica leaves the messages to the queue's other consumers
 
 	Failure failure.Failure `json:"-"` // the failure that Last describes
 }

@@ -67,6 +67,7 @@ func (h *heartbeat) round(ctx context.Context) {
 
 	h.obey() // also after a failure: the end of --for needs no store
 	h.report(err)
+	h.member.rowNumber.Store(int64(h.row.number))
 }
 
 // exchange makes the store calls of one round.

@@ -17,6 +17,7 @@ import (
 	"rabbitonce/proxy/internal/base/random"
 	"rabbitonce/proxy/internal/base/wait"
 	"rabbitonce/proxy/internal/base/warning"
+	"rabbitonce/proxy/internal/request/backlog"
 	"rabbitonce/proxy/status"
 )
 
@@ -52,6 +53,7 @@ type Member struct {
 	registry  registry
 	metrics   metrics
 	processID string
+	rowNumber atomic.Int64                 // as of the latest round; 0 without a row
 	joinedAt  atomic.Int64                 // of the first join, in milliseconds of the store's clock
 	pause     atomic.Pointer[status.Pause] // nil unless all replicas are paused
 	failure   atomic.Pointer[string]       // why the latest round failed; nil if it did not, or the store was down
@@ -62,8 +64,13 @@ type Member struct {
 	running  sync.WaitGroup
 
 	listMu   sync.Mutex
-	list     []status.Replica
+	listed   reading
 	listedAt time.Time
+
+	// Owned by ShareWork:
+	work         backlog.Work
+	workRow      int
+	workSharedAt time.Time
 }
 
 // NewMember returns a member that permits no request until it is started.
@@ -180,22 +187,26 @@ func (m *Member) Wait(ctx context.Context) error {
 // Pause returns the pause of all replicas, or nil if there is none.
 func (m *Member) Pause() *status.Pause { return m.pause.Load() }
 
-// List returns the queue's replicas, or nil if the store does not answer quickly. It reuses a recent result, so that
-// clients of the status page cannot put load on the store.
+// List returns the queue's replicas, or nil if the store does not answer quickly.
 func (m *Member) List() []status.Replica {
+	found := m.readRecent()
+	if len(found.rows) == 0 {
+		return nil
+	}
+	return found.replicas()
+}
+
+// readRecent is like readQuickly, but reuses a recent result, so that clients of the status page cannot put load on the
+// store.
+func (m *Member) readRecent() reading {
 	m.listMu.Lock()
 	defer m.listMu.Unlock()
 
-	if time.Since(m.listedAt) < readInterval {
-		return m.list
+	if time.Since(m.listedAt) >= readInterval {
+		m.listed = m.readQuickly()
+		m.listedAt = time.Now()
 	}
-
-	m.list = nil
-	if found := m.readQuickly(); len(found.rows) > 0 {
-		m.list = found.replicas()
-	}
-	m.listedAt = time.Now()
-	return m.list
+	return m.listed
 }
 
 // readQuickly reads all memos. The reading is empty if the store is down or slow.
@@ -211,18 +222,7 @@ func (m *Member) readQuickly() reading {
 	return found
 }
 
-// OtherStates returns the states of the queue's other replicas. known is false if the store does not answer quickly.
-func (m *Member) OtherStates() (states []State, known bool) {
-	list := m.List()
-	for _, replica := range list {
-		if replica.Name != m.opts.Name {
-			states = append(states, State(replica.State))
-		}
-	}
-	return states, list != nil
-}
-
-// ContemporaryStates is like OtherStates, but omits the replicas that have not written their row since this one joined.
+// ContemporaryStates returns the states of the other replicas that have written their row since this one joined.
 // A living replica does that within writeInterval.
 func (m *Member) ContemporaryStates() (states []State) {
 	joinedAt := fromMillis(m.joinedAt.Load())

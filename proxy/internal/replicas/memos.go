@@ -128,6 +128,8 @@ type Activity struct {
 
 // row is what one process has stored about itself.
 type row struct {
+	number int // not stored; set by readAll
+
 	processID     string // random; unlike the name, it never survives a restart
 	name          string // as in /status
 	host          string

@@ -11,6 +11,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/internal/dev/kit/testseed"
+	"rabbitonce/proxy/internal/request/backlog"
 )
 
 func drawTime(t *rapid.T) time.Time { return fromMillis(rapid.Int64Range(0, 1<<45).Draw(t, "time")) }
@@ -68,9 +69,29 @@ func TestAnyPauseFitsAMemoAndIsReadBack(t *testing.T) {
 	})
 }
 
+func TestAnyWorkFitsAMemoAndIsReadBack(t *testing.T) {
+	testseed.Check(t, func(t *rapid.T) {
+		want := sharedWork{
+			processID: dedup.NewDeadID(),
+			queue:     rapid.Uint32().Draw(t, "queue"),
+			work: backlog.Work{
+				Rate:          rapid.Float64Min(0).Draw(t, "rate"),
+				Moved:         rapid.Bool().Draw(t, "moved"),
+				HoldsMessages: rapid.Bool().Draw(t, "holds"),
+			},
+		}
+
+		stored := want.text()
+		if got, ok := parseWork(stored + " later-field"); !ok || got != want || len(stored) > dedup.MaxMemo {
+			t.Fatalf("%q was read as %+v", stored, got)
+		}
+	})
+}
+
 func TestDamagedMemosCountAsMissing(t *testing.T) {
 	for _, text := range []string{"", "\x00\xff", "1", "1 -1", "1 99999999", "1 true x y"} {
-		if parsePause(text) != (pause{}) || parseMembers(text) != (members{}) || parseRow(text).isLive(time.Now()) {
+		_, isWork := parseWork(text)
+		if isWork || parsePause(text) != (pause{}) || parseMembers(text) != (members{}) || parseRow(text).isLive(time.Now()) {
 			t.Errorf("%q was accepted", text)
 		}
 	}

@@ -43,7 +43,8 @@ type Report struct {
 	Drained        bool          `json:"drained,omitempty"` // --wait has succeeded
 	Notes          []remedy.Text `json:"notes,omitempty"`
 
-	Now time.Time `json:"-"` // by the store's clock
+	Ready *int      `json:"-"` // messages in the queue; nil if they were not counted
+	Now   time.Time `json:"-"` // by the store's clock
 }
 
 func (o *Operator) newReport(found reading) *Report {

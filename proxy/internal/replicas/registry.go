@@ -75,9 +75,11 @@ func (r registry) readAll(ctx context.Context) (reading, error) {
 		return reading{}, err
 	}
 
-	for _, text := range texts {
+	for i, text := range texts {
 		if text != noMemo {
-			found.rows = append(found.rows, parseRow(text))
+			parsed := parseRow(text)
+			parsed.number = i + 1
+			found.rows = append(found.rows, parsed)
 		}
 	}
 	slices.SortStableFunc(found.rows, func(a, b row) int { return cmp.Compare(a.host, b.host) })

@@ -46,7 +46,7 @@ func (w *waiter) run(ctx context.Context) (*Report, error) {
 		return nil, err
 	}
 
-	report, err := w.operator.list(ctx, w.obeys)
+	report, err := w.operator.list(ctx, w.obeys, 0)
 	if err != nil {
 		return nil, err
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // A replica under the brake must not keep messages from a replica whose service works. So while the queue has a
-// consumer without a brake, the braked replica yields:
+// consumer that works (peers.go), the braked replica yields:
 //
 //  1. It ends its session, which returns its deliveries as an outage of the service does.
 //  2. It does not consume during the brake's pause.
@@ -28,23 +28,26 @@ const (
 	minYieldTime = 2 * time.Second
 )
 
+// IsYielding reports whether the replica leaves the messages to other consumers. Any goroutine may call it.
+func (q *Source) IsYielding() bool { return q.yielding.Load() }
+
 // watchBrake ends the session when the replica should yield to other consumers, or should stop fetching singly.
 func (q *Source) watchBrake(ctx context.Context, s *Session) {
-	fetchesSingly := q.yielding
+	fetchesSingly := q.IsYielding()
 
 	backoff.Every(ctx, brakeCheckInterval, &s.WaitGroup, func() {
 		q.checkPeers(ctx, s.Consumer.Count)
 
 		switch {
 		case q.peers.working && q.isYieldDue():
-			if !q.yielding {
+			if !q.IsYielding() {
 				q.Log.Info("the brake is on: leaving the messages to the queue's other consumers")
 			}
-			q.yielding = true
+			q.yielding.Store(true)
 			s.Drain(retry.ErrBrakeChanged)
 
 		case fetchesSingly && !q.peers.working:
-			q.yielding = false
+			q.yielding.Store(false)
 			s.Drain(retry.ErrBrakeChanged) // the next session has the full prefetch
 		}
 	})
@@ -61,11 +64,24 @@ func (q *Source) checkPeers(ctx context.Context, count func(context.Context) (re
 		return
 	}
 
-	_, consumers, err := count(ctx)
+	ready, consumers, err := count(ctx)
 	if err != nil {
 		return // the next session, or this one, reports what is wrong
 	}
-	q.peers.update(consumers, q.Keeper.OwnConsumers(), q.Member.OtherStates)
+
+	// A single active consumer cannot take its place back from a program that hangs.
+	isFinal := q.Loop.Guard.Verdict().HasSingleActiveConsumer()
+	sendsNewMessages := q.Loop.Limiter.Holds.Level() == brake.Retries
+
+	check := peerCheck{
+		ready:         ready,
+		others:        consumers - q.Keeper.OwnConsumers(),
+		hidesStandbys: q.BrokerHidesStandbys(),
+		hasSession:    q.Progress.HasSession(),
+		isYielding:    q.IsYielding(),
+		onlyToReplica: isFinal && sendsNewMessages,
+	}
+	q.peers.update(check, q.Member.OtherConsumers)
 	q.peers.checkedAt = time.Now()
 }
 
@@ -111,7 +127,7 @@ func (q *Source) isYieldDue() bool {
 // awaitBrake makes a replica that yields wait until the brake's pause ends, or no other consumer works. It reports
 // whether the next session is to fetch one message at a time, and fails only if ctx ends.
 func (q *Source) awaitBrake(ctx context.Context) (fetchSingly bool, err error) {
-	for q.yielding && q.peers.working {
+	for q.IsYielding() && q.peers.working {
 		// Only a new session clears a pause or an outage from the status, so that session must not wait.
 		pauseLeft := time.Until(q.Loop.Limiter.Holds.State().NextRetry)
 		if pauseLeft <= 0 || !q.State.Status().Up {
@@ -125,6 +141,6 @@ func (q *Source) awaitBrake(ctx context.Context) (fetchSingly bool, err error) {
 		q.checkPeers(ctx, q.countWithoutSession)
 	}
 
-	q.yielding = false
+	q.yielding.Store(false)
 	return false, nil
 }

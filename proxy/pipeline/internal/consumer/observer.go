@@ -128,6 +128,9 @@ func (o *observer) takeSample(ctx context.Context) sample {
 		ctx, cancel := context.WithTimeout(ctx, countTimeout)
 		defer cancel()
 		s.ready, s.consumers, s.err = o.session.Consumer.Count(ctx)
+		if s.err == nil && !s.seemsUnreachable() {
+			q.Backlog.NoteCount(s.ready, s.consumers)
+		}
 	}
 
 	s.delivered = o.session.Deliveries.Load() != before

@@ -1,24 +1,64 @@
 package consumer
 
 import (
-	"slices"
 	"time"
 
+	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/replicas"
 )
 
-// othersInterval is the time between two counts of a queue's other consumers.
-const othersInterval = 5 * time.Second
+const (
+	// othersInterval is the time between two counts of a queue's other consumers.
+	othersInterval = 5 * time.Second
+	// checksToBelieve checks in a row, one every brakeCheckInterval, outlast the lag of the list of replicas.
+	checksToBelieve = 5
 
-// checksToBelieve checks in a row, one every brakeCheckInterval, outlast the lag of the list of replicas.
-const checksToBelieve = 5
+	// patience is how long ready messages may wait for another program, without their number falling.
+	patience = 20 * time.Second
+	// distrustTime is how long a replica does not yield again to a consumer that has not taken over.
+	distrustTime = 5 * time.Minute
+)
 
-// peers tracks whether the queue has another consumer that works, which is any consumer but a braked replica.
+// OwnConsumers returns how many consumers this replica has on the queue now.
+func (q *Source) OwnConsumers() int {
+	consumers := q.Keeper.OwnConsumers()
+
+	// The broker may count a cancelled consumer until its deliveries are settled.
+	if !q.Progress.HasSession() && !q.Handlers.InFlight.Busy() {
+		consumers-- // leaves the keepalive consumer, if there is one
+	}
+	return consumers
+}
+
+// BrokerHidesStandbys reports whether the broker's count may leave out consumers. A quorum queue with a single active
+// consumer counts only that one.
+func (q *Source) BrokerHidesStandbys() bool {
+	facts := q.Keeper.Facts()
+	return facts.Type == broker.TypeQuorum && !facts.ServesAllConsumers()
+}
+
+// peerCheck is what a braked replica knows about its queue at one moment.
+type peerCheck struct {
+	ready         int
+	others        int // the consumers that the broker counts besides those of this replica
+	hidesStandbys bool
+	hasSession    bool
+	isYielding    bool
+	onlyToReplica bool // it is too risky to find out whether another program works
+}
+
+// peers tracks whether the queue has another consumer that works: a healthy replica, or another program for as long as
+// it takes the ready messages.
 type peers struct {
 	working        bool
 	hasReplica     bool // one of them is a replica that reports no trouble; another program may hang unseen
 	contradictions int  // checks in a row that have found the opposite
 	checkedAt      time.Time
+
+	previous        peerCheck
+	helpedAt        time.Time // when yielding last kept no message waiting in vain
+	programFailedAt time.Time // when another program last left the messages in the queue
+	standbyFailedAt time.Time // when a listed standby last turned out to be none
 }
 
 // isCheckDue spares the servers while the replica neither relies on another consumer nor has just seen one.
@@ -26,32 +66,53 @@ func (p *peers) isCheckDue() bool {
 	return p.working || p.contradictions > 0 || time.Since(p.checkedAt) >= othersInterval
 }
 
-// update takes one check. consumers is the broker's count, and perReplica how many a replica has during a session.
-func (p *peers) update(consumers, perReplica int, otherReplicas func() (states []replicas.State, known bool)) {
-	others := consumers - perReplica
-	if others <= 0 { // the broker's count does not lag
-		*p = peers{}
+// update takes one check.
+func (p *peers) update(check peerCheck, otherReplicas func() (consumers replicas.Consumers, known bool)) {
+	p.judgeYielding(check)
+
+	mayHaveStandby := check.hidesStandbys && time.Since(p.standbyFailedAt) >= distrustTime
+	if check.others <= 0 && !mayHaveStandby { // the broker's count does not lag
+		p.believe(false)
 		return
 	}
 
-	states, known := otherReplicas()
+	listed, known := otherReplicas()
 	if !known {
 		return
 	}
 
-	for _, state := range states {
-		switch state {
-		case replicas.Braked:
-			others -= perReplica
-		case replicas.Waiting, replicas.Pausing, replicas.Paused:
-			others -= perReplica - 1 // its keepalive consumer, if the queue needs one
-		}
-	}
+	p.hasReplica = listed.Healthy > 0 && (mayHaveStandby || check.others > listed.Impaired)
+	trustsPrograms := !check.onlyToReplica && time.Since(p.programFailedAt) >= distrustTime
+	working := p.hasReplica || trustsPrograms && listed.Unregistered(check.others) > 0
 
-	working := others > 0
 	p.contradictions++
 	if working == p.working || p.contradictions >= checksToBelieve {
-		*p = peers{working: working}
+		p.believe(working)
 	}
-	p.hasReplica = slices.Contains(states, replicas.Consuming)
+}
+
+// judgeYielding withdraws the trust in a consumer that does not take over.
+func (p *peers) judgeYielding(check peerCheck) {
+	previous := p.previous
+	p.previous = check
+
+	wasAway := !check.hasSession && !previous.hasSession // so this replica has taken no message between the checks
+	if wasAway && check.others <= 0 {
+		p.standbyFailedAt = time.Now()
+	}
+
+	othersTookSome := wasAway && check.ready < previous.ready
+	if !check.isYielding || p.hasReplica || check.ready == 0 || othersTookSome {
+		p.helpedAt = time.Now()
+	}
+
+	if time.Since(p.helpedAt) >= patience {
+		p.programFailedAt = time.Now()
+		p.believe(false)
+	}
+}
+
+func (p *peers) believe(working bool) {
+	p.working = working
+	p.contradictions = 0
 }

@@ -8,24 +8,28 @@ import (
 )
 
 func TestWhichPeersWork(t *testing.T) {
-	type states = []replicas.State
+	type listed = replicas.Consumers
 
 	for name, c := range map[string]struct {
-		consumers, perReplica int
-		others                states
-		want                  bool
+		check  peerCheck
+		others listed
+		want   bool
 	}{
-		"a healthy replica":            {2, 1, states{replicas.Consuming}, true},
-		"a killed replica":             {1, 1, states{replicas.Consuming}, false},
-		"a braked replica":             {2, 1, states{replicas.Braked}, false},
-		"another program":              {3, 1, states{replicas.Braked}, true},
-		"a paused replica's keepalive": {3, 2, states{replicas.Paused}, false},
+		"a healthy replica":          {peerCheck{others: 1}, listed{Healthy: 1}, true},
+		"a killed replica":           {peerCheck{}, listed{Healthy: 1}, false},
+		"a braked or paused replica": {peerCheck{others: 1}, listed{Impaired: 1}, false},
+		"another program":            {peerCheck{others: 2}, listed{Impaired: 1}, true},
+		"a program that stands by":   {peerCheck{others: 1, onlyToReplica: true}, listed{}, false},
+		"a hidden standby":           {peerCheck{hidesStandbys: true}, listed{Healthy: 1, Impaired: 1}, true},
+		"a hidden, braked standby":   {peerCheck{hidesStandbys: true}, listed{Impaired: 1}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
+			c.check.hasSession = true
+
 			var p peers
 			for range checksToBelieve {
 				must.Equal(t, "working while the list may lag", false, p.working)
-				p.update(c.consumers, c.perReplica, func() (states, bool) { return c.others, true })
+				p.update(c.check, func() (listed, bool) { return c.others, true })
 			}
 			must.Equal(t, "working", c.want, p.working)
 		})

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rabbitonce/proxy/backoff"
@@ -16,6 +17,7 @@ import (
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/replicas"
+	"rabbitonce/proxy/internal/request/backlog"
 	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/pipeline/internal/lostconsumer"
 	"rabbitonce/proxy/pipeline/internal/message"
@@ -64,6 +66,7 @@ type SourceOptions struct {
 	Replies   *ReplyWatch
 	Keys      *KeyWatch
 	Lost      *lostconsumer.Tracker
+	Backlog   *backlog.Watch
 	Advisor   *Advisor // nil unless DEDUP_MODE=observe
 }
 
@@ -75,7 +78,7 @@ type Source struct {
 	Progress Progress
 
 	// Open and a session's watchBrake own these in turn: see braked.go.
-	yielding bool // the brake is on, and the replica leaves the messages to other consumers
+	yielding atomic.Bool // the brake is on, and the replica leaves the messages to other consumers
 	peers    peers
 
 	// The goroutine of Loop.Run owns these.

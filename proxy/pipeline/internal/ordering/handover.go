@@ -105,7 +105,7 @@ func (o *Order) mayHandOver(ctx context.Context, s *consumer.Session) bool {
 		return false
 	}
 
-	if o.brokerHidesStandbys() { // the count of consumers below may miss a waiting replica
+	if o.Source.BrokerHidesStandbys() { // the count of consumers below may miss a waiting replica
 		nothingToReturn := o.waitLists.isEmpty() // then a needless hand-over uses up no delivery limit
 		if nothingToReturn || o.standbyExists(ctx) {
 			return true

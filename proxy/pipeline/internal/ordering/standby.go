@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"rabbitonce/dedup/id"
-	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/message"
 )
@@ -25,15 +24,9 @@ func (o *Order) standbyKey() string {
 	return id.Key(o.Cfg.Dedup.Prefix, o.Cfg.Dedup.Consumer, id.ID{Source: "standby", Value: "ready"})
 }
 
-// brokerHidesStandbys reports whether the broker's count of consumers may leave out the standby replicas.
-func (o *Order) brokerHidesStandbys() bool {
-	facts := o.Keeper.Facts()
-	return facts.Type == broker.TypeQuorum && !facts.ServesAllConsumers()
-}
-
 // announceIfStandby writes an announcement if this replica may be a standby that the broker does not count.
 func (o *Order) announceIfStandby(ctx context.Context, s *consumer.Session) {
-	mayBeHiddenStandby := o.brokerHidesStandbys() && s.Deliveries.Load() == 0 // a standby gets no deliveries
+	mayBeHiddenStandby := o.Source.BrokerHidesStandbys() && s.Deliveries.Load() == 0 // a standby gets no deliveries
 	if !mayBeHiddenStandby {
 		return
 	}

@@ -124,6 +124,14 @@ func (t *Telemetry) Counts() status.Counts {
 	return counts
 }
 
+// Deliveries returns how many deliveries have had one of these outcomes since the process started.
+func (t *Telemetry) Deliveries(outcomes ...message.Outcome) (total uint64) {
+	for _, outcome := range outcomes {
+		total += t.metrics.deliveries[outcome].Load()
+	}
+	return total
+}
+
 // DeadLetterCounts returns the number of dead letters since the process started, by reason.
 func (t *Telemetry) DeadLetterCounts() map[string]uint64 {
 	counts := map[string]uint64{}

@@ -170,6 +170,7 @@ func (s *stage) forget() error {
 	}
 	memos := id.MemoBase(s.name, consumerName)
 	keys := []string{id.MarkerKey(s.name, 0), memos + "members", memos + "member:1", memos + "member:2"} // the story has one restart
+	keys = append(keys, memos+"member:1:work", memos+"member:2:work")
 	for number := range s.orders {
 		messageID := id.ID{Value: newOrder(number + 1).MessageID}
 		keys = append(keys, id.Key(s.name, consumerName, messageID))

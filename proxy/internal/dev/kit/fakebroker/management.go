@@ -97,6 +97,9 @@ func (b *Broker) describeQueue(name string, withStatistics bool) any {
 		o["arguments"] = amqp.Table{}
 	}
 	q.describeMembers(o, withStatistics)
+	if withStatistics {
+		o["consumer_details"] = q.describeConsumers()
+	}
 	if !b.since(4, 0) {
 		return o
 	}
@@ -110,6 +113,15 @@ func (b *Broker) describeQueue(name string, withStatistics bool) any {
 		o["delivery_limit"] = q.settings.deliveryLimit
 	}
 	return o
+}
+
+// describeConsumers includes those that stand by.
+func (q *queue) describeConsumers() []object {
+	list := []object{}
+	for _, c := range q.consumers {
+		list = append(list, object{"consumer_tag": c.tag, "ack_required": !c.noAck})
+	}
+	return list
 }
 
 func (b *Broker) listExchanges() []object {

@@ -3,11 +3,13 @@
 package alerts
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -32,7 +34,7 @@ func TestRecordedMetricsRaiseTheRightAlerts(t *testing.T) {
 	rules, err := os.ReadFile(rulesFile)
 	must.Succeed(t, err)
 
-	for _, s := range situations {
+	for _, s := range slices.Concat(situations, backlogSituations) {
 		t.Run(s.name, func(t *testing.T) {
 			recording := newRecorder(string(rules))
 			record(t, s, recording)
@@ -53,8 +55,9 @@ func TestRecordedMetricsRaiseTheRightAlerts(t *testing.T) {
 // record plays a situation, and scrapes its replicas.
 func record(t *testing.T, s situation, recording *recorder) {
 	silent := func(string) *slog.Logger { return slog.New(slog.DiscardHandler) }
+	options := world.Options{Log: silent, Environ: s.settings, Arguments: s.arguments}
 
-	world.RunSerially(t, world.Options{Log: silent}, func(t *testing.T, w *world.World) {
+	world.RunSerially(t, options, func(t *testing.T, w *world.World) {
 		stage := &scene{World: w, t: t, recorder: recording}
 		for i := range s.replicas {
 			stage.replicas = append(stage.replicas, w.Start(fmt.Sprint("replica-", i)))
@@ -82,8 +85,9 @@ func verdicts(s situation, end time.Duration) (queries []map[string]any) {
 		})
 	}
 
+	within := cmp.Or(s.within, 10*time.Minute)
 	for _, name := range s.raises {
-		wantFired(fmt.Sprintf("alertname=%q", name), 10*time.Minute, 10*time.Minute, name)
+		wantFired(fmt.Sprintf("alertname=%q", name), within, within, name)
 	}
 	if s.never != "" {
 		wantFired(fmt.Sprintf("severity=~%q", s.never), end, end)

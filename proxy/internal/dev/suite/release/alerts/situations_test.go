@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
@@ -22,15 +24,19 @@ const (
 	unknownOutcomes  = "RabbitonceUnknownOutcomes"
 )
 
-// situation is something that happens to a queue with default settings, and the alerts that it must raise.
+// situation is something that happens to a queue, and the alerts that it must raise.
 type situation struct {
 	name     string
 	replicas int
 	play     func(*scene)
 
-	raises []string // within 10 minutes
-	never  string   // the severities that it must not raise at any time
-	ends   bool     // at the end, no alert fires except those that report past events
+	settings  []string   // besides the defaults
+	arguments amqp.Table // of the queue
+
+	raises []string
+	within time.Duration // 0 for 10 minutes
+	never  string        // the severities that it must not raise at any time
+	ends   bool          // at the end, no alert fires except those that report past events
 }
 
 // Sets of severities, as regular expressions.

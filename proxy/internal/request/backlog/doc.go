@@ -1,0 +1,11 @@
+// Package backlog watches a queue as a whole: whether it falls behind, does not move, or has a consumer that is no
+// replica. Package symptom cannot see these, because it learns of a message only at its first claim.
+//
+// AMQP tells only how many messages are ready, and how many consumers there are. The age of the oldest message is out of
+// reach: few publishers set a timestamp, and peeking at a message can reorder it or use up its delivery limit.
+//
+// So in each round of the [Monitor], a replica measures its own work (meter.go), shares that through the store, and
+// compares the work of all replicas with the broker's counts (trend.go, stall.go, strangers.go).
+//
+// Nothing here changes what happens to a message.
+package backlog

@@ -1,0 +1,42 @@
+package backlog
+
+import "time"
+
+const (
+	// strangerAfter outlasts a deploy, in which the broker's count and the list of replicas can disagree.
+	strangerAfter = 3 * time.Minute
+	// strangerGoneAfter outlasts the row of a killed replica, which explains a consumer too many until it falls silent.
+	strangerGoneAfter = 3 * roundInterval
+)
+
+// strangers finds the lasting consumers that are no replicas.
+type strangers struct {
+	since    time.Time // zero unless some are suspected or reported
+	seenAt   time.Time
+	reported int
+}
+
+// judge takes one round. The zero Peers stand for a round in which nothing is known.
+func (s *strangers) judge(peers Peers) {
+	count := peers.Unregistered
+	if s.reported == 0 {
+		count -= peers.Silent // the broker can take minutes to notice that a replica's host is gone
+	}
+
+	if count <= 0 {
+		if s.reported == 0 || time.Since(s.seenAt) >= strangerGoneAfter {
+			*s = strangers{}
+		}
+		return
+	}
+
+	s.seenAt = time.Now()
+	if s.since.IsZero() {
+		s.since = s.seenAt
+	}
+	if time.Since(s.since) >= strangerAfter {
+		s.reported = count
+	}
+}
+
+func (s *strangers) areSuspected() bool { return !s.since.IsZero() }

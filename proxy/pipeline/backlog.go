@@ -1,0 +1,109 @@
+package pipeline
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"rabbitonce/proxy/internal/rabbit/policy"
+	"rabbitonce/proxy/internal/request/backlog"
+	"rabbitonce/proxy/pipeline/internal/message"
+	"rabbitonce/proxy/status"
+)
+
+// newBacklogWatch returns the part that judges the queue as a whole. Its functions read parts that are built later, and
+// are called only when the queue is complete.
+func (w *wiring) newBacklogWatch() *backlog.Watch {
+	watch := backlog.NewWatch(backlog.Options{
+		Queue:             w.cfg,
+		Vhost:             w.shared.Cfg.Vhost(),
+		Log:               w.log,
+		Replicas:          w.member,
+		Activity:          w.backlogActivity,
+		CountWithStandbys: w.countWithStandbys,
+	})
+
+	if w.shared.Backlogs != nil {
+		w.shared.Backlogs.Add(watch)
+	}
+	return watch
+}
+
+func (w *wiring) backlogActivity() backlog.Activity {
+	counts := w.telemetry.Counts()
+	requests := w.telemetry.RequestTotals()
+	finished := w.telemetry.Deliveries(message.Done, message.Unrecorded, message.Duplicate, message.DeadLettered)
+	settled := finished + w.telemetry.Deliveries(message.Moved)
+	clearFailures := requests.Failed - counts[status.TallyUnknown]
+
+	activity := backlog.Activity{
+		Settled:    settled,
+		Throughput: settled,
+		Succeeded:  requests.Succeeded,
+		Failed:     requests.Failed,
+		Unknown:    counts[status.TallyUnknown],
+		Answered:   requests.Succeeded + clearFailures + counts[status.TallyDeferred] + counts[status.TallyDuplicates],
+
+		Consumers:     w.source.OwnConsumers(),
+		Paused:        w.pause.IsPaused(),
+		HoldsMessages: w.waits.Count() > 0 || w.handlers.InFlight.Busy(),
+	}
+
+	if inFlight := w.service.InFlight.List(); len(inFlight) > 0 {
+		activity.OldestRequest = time.Since(inFlight[0].Since)
+	}
+
+	if w.longWork != nil {
+		activity.Throughput = finished
+		activity.RunsJobs = w.longWork.Tracker.Status().Running > 0
+	}
+
+	if w.cfg.Ordering.Enabled() && activity.HoldsMessages {
+		retrying, _ := w.telemetry.Failures.Due(time.Now())
+		activity.RetryBlocks = retrying > 0 && !w.symptoms.Report().IsCaughtUp()
+	}
+	return activity
+}
+
+func (w *wiring) countWithStandbys(ctx context.Context) int {
+	if !w.source.BrokerHidesStandbys() {
+		return 0
+	}
+
+	tags, err := policy.ListWithStandbys(ctx, w.shared.Cfg, w.cfg.Name)
+	if err != nil { // the reader of the policies warns of an API that is down
+		w.log.Debug("the standbys could not be listed", "error", err.Error())
+	}
+	return len(tags)
+}
+
+// addBacklogMetrics registers the series of the queue as a whole.
+func (w *wiring) addBacklogMetrics() {
+	labels := prometheus.Labels{"queue": w.cfg.Name}
+	report := w.backlog.Report
+
+	w.metrics.GaugeFunc("queue_ready", "Messages that wait in the broker for a consumer; NaN without a count.", labels, func() float64 {
+		if ready := report().Ready; ready != nil {
+			return float64(*ready)
+		}
+		return math.NaN()
+	})
+
+	w.countGauge("queue_falling_behind", "1 while a large backlog does not shrink.",
+		func() int { return oneIf(report().FallingBehind) })
+	w.countGauge("queue_not_moving", "1 while messages are ready, and nothing has moved for 10 minutes.",
+		func() int { return oneIf(report().NotMoving) })
+	w.countGauge("queue_other_consumers", "Lasting consumers that are not replicas; 0 in observe mode.",
+		func() int { return report().OtherConsumers })
+	w.countGauge("working", "1 while a long request, a job or an ordered retry explains why nothing finishes.",
+		func() int { return oneIf(report().Working) })
+}
+
+func oneIf(condition bool) int {
+	if condition {
+		return 1
+	}
+	return 0
+}

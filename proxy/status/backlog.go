@@ -1,0 +1,74 @@
+package status
+
+import (
+	"slices"
+
+	"rabbitonce/proxy/internal/base/format"
+	"rabbitonce/proxy/internal/request/backlog"
+)
+
+// The conditions in this file concern the queue as a whole. Package backlog finds them.
+
+// notMoving returns a notice if ready messages have long stood still, unless this replica is stopped for a known cause.
+func notMoving(s Snapshot) *Notice {
+	if !s.Backlog.NotMoving {
+		return nil
+	}
+
+	isHeld := slices.ContainsFunc(holds(), func(hold Condition) bool { return hold.detect(s) != nil })
+	if isHeld || !s.Consumer.Up {
+		return nil
+	}
+
+	notice := &Notice{
+		What:      "the queue is not moving",
+		Meanwhile: "Messages wait in the queue. No replica has finished one for 10 minutes, and no other consumer seems to take any.",
+		Advice:    backlog.StallRemedy(s.Vhost),
+		Said:      s.backlogText(),
+	}
+	if s.Brake != nil || s.Memory != nil || alarmHoldsRetries(s) != nil {
+		notice.Severity = SeverityWarning // leaves the headline to the cause
+	}
+	return notice
+}
+
+// fallingBehind returns a notice if a large backlog moves, but does not shrink.
+func fallingBehind(s Snapshot) *Notice {
+	if !s.Backlog.FallingBehind || s.Backlog.NotMoving {
+		return nil
+	}
+
+	return &Notice{
+		What:      "the queue is falling behind",
+		Meanwhile: "New messages wait behind a backlog that does not shrink. A TTL or a length limit can delete them.",
+		Remedy:    backlog.BehindRemedy,
+		Said:      s.backlogText(),
+	}
+}
+
+// otherConsumers returns a notice if the queue has long had a consumer that is no replica.
+func otherConsumers(s Snapshot) *Notice {
+	if s.Backlog.OtherConsumers == 0 {
+		return nil
+	}
+
+	return &Notice{
+		What:      "the queue has a consumer that is not a replica",
+		Meanwhile: "The messages that it takes are not checked against this store. If it hangs, it keeps them.",
+		Advice:    backlog.StrangerRemedy(s.Vhost),
+		Said:      format.Plural(s.Backlog.OtherConsumers, "consumer") + " not registered in this store",
+	}
+}
+
+// backlogText says how large the backlog is, and how long it will take, as far as that is known.
+func (s Snapshot) backlogText() string {
+	if s.Backlog.Ready == nil {
+		return ""
+	}
+
+	text := format.Plural(*s.Backlog.Ready, "message") + " ready"
+	if workTime := s.Backlog.WorkTime(); workTime > 0 {
+		text += ", which will take about " + format.Duration(workTime)
+	}
+	return text
+}
