@@ -23,6 +23,7 @@ func (w *wiring) newBacklogWatch() *backlog.Watch {
 		Replicas:          w.member,
 		Activity:          w.backlogActivity,
 		CountWithStandbys: w.countWithStandbys,
+		CountAcks:         w.countAcks,
 	})
 
 	if w.shared.Backlogs != nil {
@@ -77,6 +78,14 @@ func (w *wiring) countWithStandbys(ctx context.Context) int {
 		w.log.Debug("the standbys could not be listed", "error", err.Error())
 	}
 	return len(tags)
+}
+
+func (w *wiring) countAcks(ctx context.Context) int64 {
+	acks, err := policy.CountAcks(ctx, w.shared.Cfg, w.cfg.Name)
+	if err != nil {
+		w.log.Debug("the acks could not be counted", "error", err.Error())
+	}
+	return acks
 }
 
 // addBacklogMetrics registers the series of the queue as a whole.

@@ -22,7 +22,7 @@ func workMemo(rowNumber int) string { return rowMemo(rowNumber) + ":work" }
 // sharedWork is the content of a work memo.
 type sharedWork struct {
 	processID string // the memo can outlast its row, which another process then takes
-	queue     uint32 // a checksum of its name: queues with the same DEDUP_CONSUMER share one list of replicas
+	queue     uint32 // a checksum of its vhost and name: queues with the same DEDUP_CONSUMER share one list of replicas
 	work      backlog.Work
 }
 
@@ -36,7 +36,9 @@ func parseWork(text string) (s sharedWork, ok bool) {
 	return s, err == nil && s.work.Rate >= 0
 }
 
-func (m *Member) queueChecksum() uint32 { return crc32.ChecksumIEEE([]byte(m.opts.Queue.Name)) }
+func (m *Member) queueChecksum() uint32 {
+	return crc32.ChecksumIEEE([]byte(m.opts.Cfg.Vhost() + "/" + m.opts.Queue.Name))
+}
 
 // ShareWork implements backlog.Replicas. Calls must not overlap.
 func (m *Member) ShareWork(ctx context.Context, work backlog.Work) error {
@@ -72,6 +74,7 @@ func (m *Member) ReadPeers(ctx context.Context, counted int) (backlog.Peers, err
 	}
 
 	var peers backlog.Peers
+	ownQueue := m.queueChecksum()
 	excluded := map[string]bool{m.processID: true}
 
 	for i, row := range running {
@@ -80,7 +83,7 @@ func (m *Member) ReadPeers(ctx context.Context, counted int) (backlog.Peers, err
 		hasShared := isReadable && shared.processID == row.processID
 
 		switch {
-		case hasShared && shared.queue != m.queueChecksum():
+		case hasShared && shared.queue != ownQueue:
 			excluded[row.processID] = true
 			continue
 		case hasShared:

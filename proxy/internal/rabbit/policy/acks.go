@@ -36,3 +36,30 @@ func CountAutomaticAcks(ctx context.Context, cfg *config.Config, queue string) (
 	}
 	return count, nil
 }
+
+// CountAcks returns how many messages the consumers of a queue have acknowledged, by hand or automatically. It returns 0
+// without the management API or its statistics.
+func CountAcks(ctx context.Context, cfg *config.Config, queue string) (int64, error) {
+	if cfg.ManagementURL == "" {
+		return 0, nil
+	}
+
+	api, err := newClient(cfg)
+	if err != nil {
+		return 0, err
+	}
+	defer api.http.CloseIdleConnections()
+
+	var answer struct {
+		Type  string `json:"type"`
+		Stats struct {
+			Manual    int64 `json:"ack"`
+			Automatic int64 `json:"deliver_no_ack"`
+		} `json:"message_stats"`
+	}
+	path := "queues/" + api.vhost + "/" + url.PathEscape(queue)
+	if err := api.get(ctx, path, &answer, func() bool { return answer.Type != "" }); err != nil {
+		return 0, err
+	}
+	return answer.Stats.Manual + answer.Stats.Automatic, nil
+}

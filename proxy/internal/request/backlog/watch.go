@@ -42,6 +42,8 @@ type Options struct {
 	// CountWithStandbys counts the consumers if AMQP leaves out the standbys, and there is another way. Otherwise it
 	// returns 0.
 	CountWithStandbys func(ctx context.Context) int
+	// CountAcks returns how many messages of the queue any consumer has acknowledged, or 0 if that is unknown.
+	CountAcks func(ctx context.Context) int64
 }
 
 // count is an answer of the broker.
@@ -65,6 +67,7 @@ type Watch struct {
 	trend     trend
 	stall     stall
 	strangers strangers
+	acks      int64 // at the latest reading
 }
 
 // NewWatch returns a watch that knows nothing yet. Add it to a Monitor.
@@ -148,7 +151,7 @@ func (w *Watch) round(ctx context.Context, seeksStandbys bool) {
 
 	peers := w.readPeers(ctx, latest, activity)
 	w.strangers.judge(peers)
-	w.judgeBacklog(latest, activity, work, peers)
+	w.judgeBacklog(ctx, latest, activity, work, peers)
 	w.publish(&latest.ready)
 }
 
@@ -167,7 +170,7 @@ func (w *Watch) readPeers(ctx context.Context, latest count, own Activity) Peers
 	return peers
 }
 
-func (w *Watch) judgeBacklog(latest count, own Activity, ownWork Work, peers Peers) {
+func (w *Watch) judgeBacklog(ctx context.Context, latest count, own Activity, ownWork Work, peers Peers) {
 	work := ownWork.Plus(peers.Work)
 	allPaused := own.Paused && !peers.AnyUnpaused
 
@@ -182,13 +185,25 @@ func (w *Watch) judgeBacklog(latest count, own Activity, ownWork Work, peers Pee
 	case peers.WorkUnknown:
 		w.trend.skip()
 		w.stall.skip()
-	case strangerMayWork: // only a falling count shows its work
+	case strangerMayWork: // its speed is unknown
 		w.trend.skip()
-		w.stall.judge(work.Moved || latest.hasFallen)
+		w.stall.judge(work.Moved || latest.hasFallen || w.readNewAcks(ctx))
 	default: // a count that falls without the replicas' work shows only that messages expire
 		w.trend.judge(float64(latest.ready), work.Rate)
 		w.stall.judge(work.Moved)
 	}
+}
+
+// readNewAcks reports whether messages were acknowledged since the last call. Only that tells a program that is
+// overloaded from one that hangs.
+func (w *Watch) readNewAcks(ctx context.Context) bool {
+	acks := w.opts.CountAcks(ctx)
+	if acks == 0 || acks == w.acks {
+		return false
+	}
+
+	w.acks = acks
+	return true
 }
 
 func (w *Watch) publish(ready *int) {

@@ -31,11 +31,23 @@ const (
 // IsYielding reports whether the replica leaves the messages to other consumers. Any goroutine may call it.
 func (q *Source) IsYielding() bool { return q.yielding.Load() }
 
+// IsUntriedStandby reports whether the replica has stood by for so long that its brake says nothing about its service.
+// Only a message could release that brake, and a standby gets none. Any goroutine may call it.
+func (q *Source) IsUntriedStandby() bool { return q.untried.Load() }
+
 // watchBrake ends the session when the replica should yield to other consumers, or should stop fetching singly.
 func (q *Source) watchBrake(ctx context.Context, s *Session) {
 	fetchesSingly := q.IsYielding()
+	began := time.Now()
+	q.untried.Store(false)
 
 	backoff.Every(ctx, brakeCheckInterval, &s.WaitGroup, func() {
+		hasLongWaited := s.Deliveries.Load() == 0 && time.Since(began) > brake.LongestPause
+		q.untried.Store(hasLongWaited && q.Loop.Guard.Verdict().HasSingleActiveConsumer())
+		if q.IsUntriedStandby() {
+			return
+		}
+
 		q.checkPeers(ctx, s.Consumer.Count)
 
 		switch {
@@ -79,6 +91,7 @@ func (q *Source) checkPeers(ctx context.Context, count func(context.Context) (re
 		hidesStandbys: q.BrokerHidesStandbys(),
 		hasSession:    q.Progress.HasSession(),
 		isYielding:    q.IsYielding(),
+		knowsProgram:  q.Backlog.Report().OtherConsumers > 0,
 		onlyToReplica: isFinal && sendsNewMessages,
 	}
 	q.peers.update(check, q.Member.OtherConsumers)

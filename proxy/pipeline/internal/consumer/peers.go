@@ -44,6 +44,7 @@ type peerCheck struct {
 	hidesStandbys bool
 	hasSession    bool
 	isYielding    bool
+	knowsProgram  bool // another program has been reported, perhaps one that the count hides
 	onlyToReplica bool // it is too risky to find out whether another program works
 }
 
@@ -82,8 +83,13 @@ func (p *peers) update(check peerCheck, otherReplicas func() (consumers replicas
 	}
 
 	p.hasReplica = listed.Healthy > 0 && (mayHaveStandby || check.others > listed.Impaired)
-	trustsPrograms := !check.onlyToReplica && time.Since(p.programFailedAt) >= distrustTime
-	working := p.hasReplica || trustsPrograms && listed.Unregistered(check.others) > 0
+	hasProgram := listed.Unregistered(check.others) > 0
+	trustsPrograms := time.Since(p.programFailedAt) >= distrustTime
+	working := p.hasReplica || trustsPrograms && hasProgram
+
+	if check.onlyToReplica && (hasProgram || check.knowsProgram) {
+		working = false // the broker chooses the next active consumer
+	}
 
 	p.contradictions++
 	if working == p.working || p.contradictions >= checksToBelieve {

@@ -20,6 +20,8 @@ func TestWhichPeersWork(t *testing.T) {
 		"a braked or paused replica": {peerCheck{others: 1}, listed{Impaired: 1}, false},
 		"another program":            {peerCheck{others: 2}, listed{Impaired: 1}, true},
 		"a program that stands by":   {peerCheck{others: 1, onlyToReplica: true}, listed{}, false},
+		"a standby and a program":    {peerCheck{others: 2, onlyToReplica: true}, listed{Healthy: 1}, false},
+		"both of them hidden":        {peerCheck{hidesStandbys: true, knowsProgram: true, onlyToReplica: true}, listed{Healthy: 1}, false},
 		"a hidden standby":           {peerCheck{hidesStandbys: true}, listed{Healthy: 1, Impaired: 1}, true},
 		"a hidden, braked standby":   {peerCheck{hidesStandbys: true}, listed{Impaired: 1}, false},
 	} {

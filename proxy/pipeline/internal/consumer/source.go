@@ -80,6 +80,7 @@ type Source struct {
 	// Open and a session's watchBrake own these in turn: see braked.go.
 	yielding atomic.Bool // the brake is on, and the replica leaves the messages to other consumers
 	peers    peers
+	untried  atomic.Bool // see IsUntriedStandby
 
 	// The goroutine of Loop.Run owns these.
 	undecodable undecodable

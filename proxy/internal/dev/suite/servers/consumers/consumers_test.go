@@ -166,3 +166,25 @@ func TestTheManagementAPIShowsAProgramThatAMQPHides(t *testing.T) {
 		t.Errorf("check misses the consumer, or that the queue has no binding:\n%s", output)
 	}
 }
+
+func TestAnOverloadedProgramIsNotTakenToHang(t *testing.T) {
+	d := deploy(t, "quorum", singleActive)
+	channel, _ := d.OpenChannel()
+	d.Must(channel.Qos(1, 0, false))
+	deliveries, err := channel.Consume(d.Queue, "overloaded", false, false, false, false, nil)
+	d.Must(err)
+
+	withAPI := startConsuming(d, d.WithPolicies())
+
+	for round := range 11 * 60 / 3 { // so often that no count is below the previous one
+		d.Publish(fixture.IDs(fmt.Sprint("order-", round), 3)...)
+		delivery := <-deliveries
+		d.Must(delivery.Ack(false))
+		time.Sleep(3 * time.Second)
+	}
+
+	withAPI.WaitMetric(fmt.Sprintf("rabbitonce_queue_ready{queue=%q}", d.Queue), 400)
+	if strings.Contains(withAPI.Logs.Text(), notMoving) {
+		t.Error("the queue was reported as not moving")
+	}
+}

@@ -146,6 +146,23 @@ func TestABrakedReplicaHandsOverToAStandbyThatTheBrokerDoesNotCount(t *testing.T
 	}
 }
 
+func TestABrakedReplicaHandsBackToAStandbyThatWasRepaired(t *testing.T) {
+	world.Run(t, withSingleActiveConsumer(), func(t *testing.T, w *world.World) {
+		breakServiceOf(w, "first")
+		w.Start("first")
+		time.Sleep(time.Second)
+		w.Start("second")
+		w.Publish(world.IDs("early", 30)...)
+		time.Sleep(6 * time.Minute)
+
+		breakServiceOf(w, "second")
+		w.Publish(world.IDs("late", 30)...)
+		time.Sleep(time.Minute)
+		w.Want("successes", countSuccesses(w), 60)
+		w.WantFinished()
+	})
+}
+
 func TestABrakedReplicaComesBackIfItsStandbyWasKilled(t *testing.T) {
 	world.Run(t, withSingleActiveConsumer(), func(t *testing.T, w *world.World) {
 		breakServiceOf(w, "broken")
