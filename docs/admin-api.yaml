@@ -457,13 +457,14 @@ components:
         claim_ms: {type: integer, description: "how long the store takes to answer a claim"}
         remedy: {type: string}
     Unlisted:
-      description: "The latest 2xx that FORWARD_STATUS_DONE does not list, and that no outage explains"
+      description: "The latest 2xx that FORWARD_STATUS_DONE does not list, or answer that lacks FORWARD_DONE_TEXT, unless an outage explains it"
       type: object
       required: [status, done, since, last]
       properties:
         status: {type: integer}
         content_type: {type: string}
         done: {type: string, description: "FORWARD_STATUS_DONE"}
+        lacks_text: {type: boolean, description: "present if the status is listed, but FORWARD_DONE_TEXT is missing"}
         since: {type: string, format: date-time, description: "the first of these answers"}
         last: {type: string, format: date-time}
     Table:

@@ -70,6 +70,14 @@ func (s Statuses) String() string {
 	return strings.Join(parts, ",")
 }
 
+// HasRedirect reports whether the list has a status with which a service may redirect to its login page.
+func (s Statuses) HasRedirect() bool {
+	redirects := []int{
+		http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect, http.StatusPermanentRedirect,
+	}
+	return slices.ContainsFunc(redirects, s.contains)
+}
+
 func (s Statuses) contains(status int) bool {
 	return slices.ContainsFunc(s, func(r statusRange) bool { return r.low <= status && status <= r.high })
 }

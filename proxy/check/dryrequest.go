@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"strings"
 
 	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
@@ -16,29 +17,57 @@ import (
 	"rabbitonce/proxy/internal/base/random"
 	"rabbitonce/proxy/internal/request/batchcodec"
 	"rabbitonce/proxy/internal/request/hint"
+	"rabbitonce/proxy/internal/request/search"
 )
 
-// sendDryRequest POSTs body as a test message (--dry-request), and reports what the response would mean for a real
-// message.
-func sendDryRequest(
-	ctx context.Context, subject findingSubject, client *forward.Client, queue *config.Queue, body []byte,
-) finding {
-	request := &forward.Request{
+// checkDryRequest sends body as a test message (--dry-request). If the queue has a search, it must find the work.
+func checkDryRequest(ctx context.Context, subject findingSubject, client *forward.Client, queue *config.Queue, body []byte) []finding {
+	request := newDryRequest(queue, body)
+
+	if queue.Forward.Searches() {
+		proof := drySearch{subject: subject, client: client, queue: queue, search: search.New(client, queue)}
+		return proof.run(ctx, request)
+	}
+
+	verdict, _ := sendDryRequest(ctx, subject, client, queue, request)
+	return []finding{verdict}
+}
+
+func newDryRequest(queue *config.Queue, body []byte) *forward.Request {
+	key := "rabbitonce-check-" + random.ID()
+
+	messageID := "rabbitonce-check"
+	if queue.Forward.Searches() {
+		messageID = key // a search for {message-id} must not find an earlier check's work
+	}
+
+	return &forward.Request{
 		Queue:          queue.Name,
 		RoutingKey:     queue.Name,
 		Attempt:        1,
 		Body:           body,
 		Message:        &id.Envelope{Body: body},
 		Diagnose:       true,
-		MessageID:      "rabbitonce-check",
-		IdempotencyKey: "rabbitonce-check-" + random.ID(),
+		MessageID:      messageID,
+		IdempotencyKey: key,
+		RecordKey:      id.Key(queue.Dedup.Prefix, queue.Dedup.Consumer, id.ID{Value: key}),
 	}
+}
 
+// sendDryRequest reports what came back, and what that would mean for a real message.
+func sendDryRequest(
+	ctx context.Context, subject findingSubject, client *forward.Client, queue *config.Queue, request *forward.Request,
+) (finding, forward.Result) {
 	post := postDryRequest
 	if queue.Forward.Batches() {
 		post = postDryBatch
 	}
 	verdict, result := post(ctx, subject, client, request)
+
+	// FORWARD_DONE_TEXT tells more than the looks of the answer, which may well be a web page.
+	if queue.Forward.DoneText != "" && result.Outcome == forward.Done && verdict.Level == levelWarn {
+		verdict = subject.ok("the dry request was answered %d: a message would succeed", result.Status)
+	}
 
 	// The dry request has no URL for reports, so a service that runs jobs is right to turn it down.
 	if queue.Forward.LongWork() && result.Status == http.StatusServiceUnavailable {
@@ -48,9 +77,9 @@ func sendDryRequest(
 
 	answered := result.Status != 0
 	if answered {
-		verdict.Message += " (" + describeBody(result.ContentType, string(result.Excerpt), client.Redact) + ")"
+		verdict.Message += " (" + describeAnswer(result, client.Redact) + ")"
 	}
-	return verdict
+	return verdict, result
 }
 
 // postDryRequest sends the dry request as a single message. It returns the finding and the result behind it.
@@ -69,6 +98,19 @@ func postDryRequest(
 	return judgeDryRequest(subject, client.Target(), result), result
 }
 
+// describeAnswer returns where a redirect points, or else the start of the body.
+func describeAnswer(result forward.Result, redact func(string) string) string {
+	if result.Location != "" {
+		return "Location: " + answer.OneLine(result.Location)
+	}
+
+	body := string(result.Excerpt)
+	if result.PageText != "" && webPage.Match(result.Excerpt) {
+		body = strings.ReplaceAll(result.PageText, "\n", " ")
+	}
+	return describeBody(result.ContentType, body, redact)
+}
+
 // describeBody returns the content type and the first line of a response, shortened and without secrets.
 func describeBody(contentType, body string, redact func(string) string) string {
 	line := answer.FirstLine(redact(body))
@@ -78,7 +120,7 @@ func describeBody(contentType, body string, redact func(string) string) string {
 	}
 
 	contentType = cmp.Or(contentType, "no content type")
-	return answer.OneLine(fmt.Sprintf("%.80s: %.120s", contentType, line))
+	return answer.OneLine(fmt.Sprintf("%.80s: %.200s", contentType, line))
 }
 
 // These patterns match responses that probably do not come from a handler that has done its work.
@@ -104,18 +146,21 @@ func judgeSuccess(subject findingSubject, message string, body []byte) finding {
 		return subject.warn(message+", but the response looks like source code", "make the web server run the script")
 	case len(errorPhrase) > 0:
 		return subject.warn(message+", but the response looks like an error page",
-			"make the service answer 500 for errors, or set FORWARD_FAIL_TEXT to: "+string(errorPhrase))
+			"unless the service can answer 500 for errors, set FORWARD_FAIL_TEXT to: "+string(errorPhrase))
 	case webPage.Match(body):
 		return subject.warn(message+", but the response is a web page",
-			"check that FORWARD_URL names the handler, not a login or default page")
+			"if the service did the work, set FORWARD_DONE_TEXT to a text that only a success has. "+
+				"Otherwise check that FORWARD_URL names no login or default page, and whether FORWARD_BODY must make a form")
 	case bytes.HasPrefix(body, byteOrderMark):
 		return subject.warn(message+", but the response starts with a byte order mark", byteOrderMarkRemedy)
 	}
 	return subject.ok("%s", message)
 }
 
-const unlistedSuccessRemedy = "check that FORWARD_URL names the handler, and that it answers a status of FORWARD_STATUS_DONE. " +
-	"Send no output before the status"
+const unsentRemedy = "give the sample every field that the settings name. " +
+	"It has no AMQP headers or properties, so put fixed text in place of their placeholders for this check"
+
+const bodyRemedy = "send a body that the service accepts (a template in FORWARD_BODY can make a form, XML or other JSON of it)"
 
 // dryRemedy returns the advice for a dry request that did not succeed. If the result points to a particular cause,
 // advice for that cause replaces or extends generalAdvice.
@@ -124,13 +169,15 @@ func dryRemedy(target string, result forward.Result, generalAdvice string) strin
 	case result.IsUnlisted2xx() && bytes.HasPrefix(result.Excerpt, byteOrderMark):
 		return byteOrderMarkRemedy
 	case result.IsUnlisted2xx():
-		return unlistedSuccessRemedy
+		return "look in the service whether the work was done. " + hint.Unlisted(result.Status)
 	case hasSpecificHint(result):
 		return hint.Setup{Target: target}.For(result)
+	case result.Status == http.StatusInternalServerError && result.Outcome == forward.Unknown:
+		return "read in the service's log why it fails"
 	case result.Status == http.StatusBadRequest:
 		return generalAdvice + ". " + forward.HostHint
 	case result.Status == http.StatusUnprocessableEntity:
-		return generalAdvice + ". In Rails, 422 may come from CSRF protection: exempt the route from it"
+		return generalAdvice + ". In Rails, 422 may come from CSRF protection: send its token, or exempt the route from it"
 	}
 	return generalAdvice
 }
@@ -140,7 +187,7 @@ func hasSpecificHint(result forward.Result) bool {
 	const statusPageExpired = 419 // Laravel's answer to a missing CSRF token
 
 	switch result.Status {
-	case http.StatusForbidden, http.StatusConflict, http.StatusRequestEntityTooLarge,
+	case http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusConflict, http.StatusRequestEntityTooLarge,
 		http.StatusUnsupportedMediaType, statusPageExpired, http.StatusMisdirectedRequest:
 		return true
 	}
@@ -150,6 +197,7 @@ func hasSpecificHint(result forward.Result) bool {
 	connectionBroke := unanswered && !errors.Is(result.Err, forward.ErrTimeout)
 	isKnownError := forward.FastCGIHint(result.Err) != "" ||
 		errors.Is(result.Err, forward.ErrFailText) ||
+		errors.Is(result.Err, forward.ErrNoDoneText) ||
 		errors.Is(result.Err, forward.ErrNotHTTP) ||
 		errors.Is(result.Err, forward.ErrNotOffered)
 	return isRedirect || connectionBroke || isKnownError
@@ -159,6 +207,10 @@ func hasSpecificHint(result forward.Result) bool {
 func judgeDryRequest(subject findingSubject, target string, result forward.Result) finding {
 	const orRemap = ", or change the meaning of this status with FORWARD_STATUS_*"
 
+	if result.Outcome == forward.Reject && result.Status == 0 {
+		return subject.fail("the dry request was not sent, and a message would be dead-lettered: "+answer.ErrText(result.Err), unsentRemedy)
+	}
+
 	summary := fmt.Sprintf("the dry request was answered %d", result.Status)
 	if result.Status == 0 {
 		summary = "the dry request got no answer: " + answer.ErrText(result.Err)
@@ -166,6 +218,10 @@ func judgeDryRequest(subject findingSubject, target string, result forward.Resul
 
 	switch result.Outcome {
 	case forward.Done:
+		if result.Status/100 == 3 {
+			return subject.warn(summary+": a message would succeed, wherever the redirect leads",
+				"if the service did the work, set "+hint.Setup{Target: target}.DoneText(result))
+		}
 		return judgeSuccess(subject, summary+": a message would succeed", result.Excerpt)
 	case forward.Defer:
 		remedy := dryRemedy(target, result, "wait until the service is ready"+orRemap)
@@ -174,7 +230,7 @@ func judgeDryRequest(subject findingSubject, target string, result forward.Resul
 		remedy := dryRemedy(target, result, "check the path of FORWARD_URL and the credentials in FORWARD_HEADERS"+orRemap)
 		return subject.fail(summary+": a message would be retried, and dead-lettered after RETRY_MAX_ATTEMPTS", remedy)
 	case forward.Reject:
-		remedy := dryRemedy(target, result, "send a body that the service accepts"+orRemap)
+		remedy := dryRemedy(target, result, bodyRemedy+orRemap)
 		return subject.fail(summary+": a message would be dead-lettered at once", remedy)
 	case forward.Unknown:
 		remedy := dryRemedy(target, result, "check that the service answers within FORWARD_TIMEOUT")

@@ -9,19 +9,24 @@ import (
 )
 
 // countsAsSuccess reports whether a response with this status is enough to acknowledge a message. With batches it
-// never is, because the response must also list the message.
+// never is, because the response must also list the message. FORWARD_DONE_TEXT likewise asks more of a 2xx or 3xx.
 func countsAsSuccess(client *forward.Client, cfg *forward.Config, status int) bool {
-	return client.OutcomeOf(status) == forward.Done && !cfg.Batches()
+	needsText := cfg.DoneText != "" && status < http.StatusBadRequest
+	return client.OutcomeOf(status) == forward.Done && !cfg.Batches() && !needsText
 }
 
 const require204FromHandler = "any 200 counts as success, even a login or error page: " +
-	"let the handler answer 204 after its commit, and then set FORWARD_STATUS_DONE=204"
+	"set FORWARD_STATUS_DONE to the service's status for success, and FORWARD_DONE_TEXT if that is 200. " +
+	"Or let the handler answer 204 after its commit, and then set FORWARD_STATUS_DONE=204"
 
 const require201FromHandler = "any 200 counts as success and becomes the reply, even a login or error page: " +
 	"let the handler answer 201 with a reply and 204 without, and then set FORWARD_STATUS_DONE=201,204"
 
 const require204FromHealthPath = "a login or maintenance page would cause dead letters. " +
 	"To hold the queue instead, let FORWARD_HEALTH_PATH answer 204, and then set FORWARD_HEALTH_STATUS=204"
+
+const requireHealthPath = "a login or maintenance page would cause dead letters. " +
+	"To hold the queue instead, set FORWARD_HEALTH_PATH to a page that needs the login"
 
 // suggest204 recommends requiring the status 204, because a login or error page can answer 200 in the service's place.
 // The advice is for the handler while a 200 acknowledges a message, and otherwise for the health path.
@@ -32,6 +37,15 @@ func suggest204(subject findingSubject, client *forward.Client, queue *config.Qu
 			return []finding{subject.info(require201FromHandler)}
 		}
 		return []finding{subject.info(require204FromHandler)}
+	}
+
+	// A service that was not written for rabbitonce has no health path that answers 204.
+	mayBeOwnHandler := cfg.Batches() || countsAsSuccess(client, cfg, http.StatusNoContent)
+	if !mayBeOwnHandler {
+		if cfg.HealthPath == "" {
+			return []finding{subject.info(requireHealthPath)}
+		}
+		return nil
 	}
 
 	pagePassesForHealthy := cfg.CheckHealthStatus(http.StatusOK) == nil

@@ -7,6 +7,7 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/request/proxyprobe"
+	"rabbitonce/proxy/internal/request/search"
 	"rabbitonce/proxy/pipeline"
 )
 
@@ -37,6 +38,14 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 		findings = append(findings, describeLongWork(subject, cfg))
 	}
 
+	if cfg.Searches() {
+		probed := checkSearch(ctx, subject, search.New(client, &queue))
+		findings = append(findings, probed)
+		if probed.Level == levelFail {
+			return findings
+		}
+	}
+
 	routeFindings, err := checkRoute(ctx, subject, client, cfg)
 	if err != nil {
 		// The port is wrong, so the earlier findings are not about the service.
@@ -50,8 +59,9 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 	findings = append(findings, suggest204(subject, client, &queue)...)
 
 	if options.dryRequest {
-		verdict := sendDryRequest(ctx, subject, client, &queue, options.dryBody)
-		findings = append(findings, verdict)
+		findings = append(findings, checkHealthNeedsLogin(ctx, subject, client, cfg)...)
+		findings = append(findings, suggestNoResends(subject, client, cfg)...)
+		findings = append(findings, checkDryRequest(ctx, subject, client, &queue, options.dryBody)...)
 	}
 	return findings
 }
@@ -75,6 +85,20 @@ func checkReady(ctx context.Context, subject findingSubject, client *forward.Cli
 	}
 	return subject.ok("%s accepts connections (--dry-request tests the path, FORWARD_HEALTH_PATH tests readiness)",
 		client.Target())
+}
+
+// checkSearch searches for a made-up message. Only an echo keeps the queue from starting. Other errors are warnings,
+// because the service may be right to refuse a URL with made-up values.
+func checkSearch(ctx context.Context, subject findingSubject, serviceSearch *search.Search) finding {
+	err := serviceSearch.Probe(ctx)
+
+	switch {
+	case errors.Is(err, search.ErrEchoes):
+		return subject.fail(err.Error(), search.Remedy(err))
+	case err != nil:
+		return subject.warn(err.Error(), search.Remedy(err))
+	}
+	return subject.ok("the search does not find a made-up message (--dry-request tests that it finds real work)")
 }
 
 // checkRoute checks whether requests get through to the handler, or whether a web server or proxy may answer in its

@@ -48,8 +48,8 @@ func healthStatusRemedy(status int) string {
 	case status < http.StatusMultipleChoices:
 		return "look for a login or maintenance page at that path, or correct FORWARD_HEALTH_STATUS"
 	case status < http.StatusBadRequest:
-		return "redirects are not followed: exempt that path from the login and from redirects to HTTPS, " +
-			"or correct FORWARD_HEALTH_PATH"
+		return "redirects are not followed: put a valid login into FORWARD_HEADERS, " +
+			"add X-Forwarded-Proto: https there if the service redirects to HTTPS, or correct FORWARD_HEALTH_PATH"
 	case status < http.StatusInternalServerError:
 		return "read in the service's log why it refuses the request, and correct FORWARD_HEALTH_PATH or FORWARD_HEADERS"
 	default:

@@ -23,6 +23,9 @@ changes nothing except a temporary key in the store.
 The service gets GET requests. Without FORWARD_HEALTH_PATH, it also gets PROBE /rabbitonce-no-such-path, which runs a
 handler that ignores both method and path. Only --dry-request sends a POST.
 
+With --dry-request, the service may do real work, so use staging. The report shows the answer and the settings to
+change. With FORWARD_LOOKUP_TEXT, the search must find that work.
+
 All checks run, even after a failure. Levels: ok, info, warn (works, but is risky), FAIL (does not work).
 Exit code 0 if nothing failed; 1 if a check failed; 2 if the configuration is invalid.`,
 		setup: func(flags *flag.FlagSet) action {

@@ -37,6 +37,7 @@ Then check them, and run:
 Each message needs a unique message_id. If its ID is elsewhere, set
 DEDUP_ID_FROM. Let your handler answer 204 after its commit.
 The manual begins at docs/README.md, and has a recipe for each framework.
+If you cannot change the service, see docs/2-adopt/unchanged-application.md.
 
 `
 

@@ -29,7 +29,8 @@ The status page is at http://127.0.0.1:8085/.
 
 const manpageFoot = `.SH ENVIRONMENT
 RABBITMQ_URL, REDIS_URL (or DEDUP_STORE=sql and DEDUP_URL), QUEUES and FORWARD_URL are required.
-Also set FORWARD_STATUS_DONE=204, and let your handler answer 204 after its commit.
+Also set FORWARD_STATUS_DONE to the service's status for success.
+With a handler of your own, set FORWARD_STATUS_DONE=204, and answer 204 after the commit.
 .B rabbitonce config
 lists every setting, and
 .B rabbitonce help

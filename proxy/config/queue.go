@@ -26,6 +26,7 @@ func (c *Config) loadQueue(env *environment, name, prefix string) Queue {
 	c.warnOfUnsearched500(&q)
 	c.warnOfUnusedHealthStatus(&q)
 	c.warnOfRepeatsWithoutDoneText(&q)
+	c.warnOfUnprovenRedirects(&q)
 	q.checkQueueNames(env)
 	q.checkReplies(env)
 	q.examineBindings(env)
@@ -121,6 +122,13 @@ func (c *Config) warnOfRepeatsWithoutDoneText(q *Queue) {
 	if q.Forward.DoneText != "" && repeats {
 		c.warnf("FORWARD_DONE_TEXT of queue %s: a message whose answer lacks the text is sent again, "+
 			"so a wrong text repeats finished work: set FORWARD_ON_UNKNOWN=deadletter or lookup", q.Name)
+	}
+}
+
+func (c *Config) warnOfUnprovenRedirects(q *Queue) {
+	if q.Forward.StatusDone.HasRedirect() && q.Forward.DoneText == "" {
+		c.warnf("FORWARD_STATUS_DONE of queue %s lists a redirect, and any redirect with that status counts as success, "+
+			"even one to a login page: set FORWARD_DONE_TEXT to a part of the Location that only a success has", q.Name)
 	}
 }
 

@@ -3,6 +3,8 @@ package status
 import (
 	"fmt"
 	"time"
+
+	"rabbitonce/proxy/internal/request/hint"
 )
 
 // The conditions in this file are 2xx answers that do not count as a success.
@@ -10,13 +12,16 @@ import (
 // WhyStranger is the Why of a service whose health path gets a 2xx that FORWARD_HEALTH_STATUS does not list.
 const WhyStranger = "stranger"
 
-// Unlisted describes the latest 2xx that FORWARD_STATUS_DONE does not list, and that no outage explains.
+// Unlisted describes the latest 2xx that FORWARD_STATUS_DONE does not list, or answer that lacks FORWARD_DONE_TEXT,
+// unless an outage explains it.
 type Unlisted struct {
 	Status      int       `json:"status"`
 	ContentType string    `json:"content_type,omitempty"`
 	Done        string    `json:"done"`  // FORWARD_STATUS_DONE
 	Since       time.Time `json:"since"` // the first of these answers
 	Last        time.Time `json:"last"`
+
+	LacksText bool `json:"lacks_text,omitempty"` // the status is listed, but FORWARD_DONE_TEXT is missing
 }
 
 const otherServerRemedy = "Look for a login page, a maintenance page or a fallback route. " +
@@ -39,11 +44,10 @@ func otherServerAnswers(s Snapshot) *Notice {
 	}
 }
 
-const unlistedStatusRemedy = "Answer a status of FORWARD_STATUS_DONE after the commit, and send no output before it. " +
-	"If a login or maintenance page answered instead, have FORWARD_HEALTH_PATH answer 204 behind the same login, " +
-	"and set FORWARD_HEALTH_STATUS=204: such a page then holds the queue."
+const otherPageRemedy = "If a login or maintenance page answered instead, set FORWARD_HEALTH_PATH and FORWARD_HEALTH_STATUS " +
+	"so that the health path fails with that page: it then holds the queue."
 
-// unlistedAnswers returns a notice if the service has recently answered a 2xx that FORWARD_STATUS_DONE does not list.
+// unlistedAnswers returns a notice if the service has recently given an answer that Unlisted describes.
 func unlistedAnswers(s Snapshot) *Notice {
 	unlisted := s.Unlisted
 	if unlisted == nil {
@@ -55,11 +59,18 @@ func unlistedAnswers(s Snapshot) *Notice {
 		answered += " (" + unlisted.ContentType + ")"
 	}
 
+	what := fmt.Sprintf("your handler answered %d, but only %s counts", unlisted.Status, unlisted.Done)
+	remedy := hint.Unlisted(unlisted.Status) + ". " + otherPageRemedy
+	if unlisted.LacksText {
+		what = fmt.Sprintf("your service answered %d without FORWARD_DONE_TEXT", unlisted.Status)
+		remedy = hint.NoDoneText + "."
+	}
+
 	return &Notice{
-		What: fmt.Sprintf("your handler answered %d, but only %s counts", unlisted.Status, unlisted.Done),
+		What: what,
 		Meanwhile: "These outcomes are unknown. " +
 			"By default, each message is sent again and finally dead-lettered, even if its work was done.",
-		Remedy: unlistedStatusRemedy,
+		Remedy: remedy,
 		Said:   answered + "; last at " + Clock(unlisted.Last) + s.quote2xx(),
 		Since:  unlisted.Since,
 	}

@@ -20,7 +20,8 @@ const Conflict = "409 has two meanings. If the work is still in progress, change
 
 const (
 	wrongPath   = "the service does not know the path or does not accept POST there: check FORWARD_URL"
-	csrf        = "CSRF protection refuses the POST: exempt the route from it"
+	wrongMethod = wrongPath + ". If it wants PUT, PATCH or DELETE, set FORWARD_METHOD"
+	csrf        = "CSRF protection refuses the POST: send its cookie and token in FORWARD_HEADERS or FORWARD_BODY, or exempt the route"
 	credentials = "the service requires credentials: put them into FORWARD_URL or FORWARD_HEADERS"
 
 	statusPageExpired  = 419 // Laravel's status for a missing CSRF token
@@ -46,7 +47,9 @@ func (s Setup) For(result forward.Result) string {
 	case errors.Is(result.Err, batchcodec.ErrNotListed):
 		return batchcodec.NotListedRemedy
 	case result.IsUnlisted2xx():
-		return s.forUnlisted()
+		return s.forUnlisted(result.Status)
+	case errors.Is(result.Err, forward.ErrNoDoneText):
+		return "the answer lacks FORWARD_DONE_TEXT. " + NoDoneText
 	case errors.Is(result.Err, forward.ErrFailText):
 		return "the service's responses contain FORWARD_FAIL_TEXT: look at its log"
 
@@ -72,7 +75,9 @@ func (s Setup) forStatus(result forward.Result) string {
 
 	case http.StatusNotFound:
 		return s.forNotFound(result.Excerpt)
-	case http.StatusMethodNotAllowed, http.StatusGone:
+	case http.StatusMethodNotAllowed:
+		return wrongMethod
+	case http.StatusGone:
 		return wrongPath
 
 	case http.StatusUnauthorized, http.StatusForbidden:
@@ -91,13 +96,13 @@ func (s Setup) forStatus(result forward.Result) string {
 	case http.StatusUnsupportedMediaType:
 		return "the service does not accept this content type: " +
 			"add a line such as Content-Type: application/json to FORWARD_HEADERS " +
-			"(FORWARD_CONTENT_TYPE applies only to messages without a type)"
+			"(FORWARD_CONTENT_TYPE applies only to messages without a type). For a form or XML, put a template into FORWARD_BODY"
 	case http.StatusRequestEntityTooLarge, http.StatusRequestHeaderFieldsTooLarge:
 		return "the request is too large for the service or a proxy in front of it: raise its limit"
 
 	case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther,
 		http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
-		return s.forRedirect(result.Location)
+		return s.forRedirect(result)
 
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusTooEarly:
 		return "the service is overloaded or not ready: lower FORWARD_CONCURRENCY or set FORWARD_RATE"
@@ -121,9 +126,8 @@ func (s Setup) forFailure() string {
 	return hint + "set FORWARD_HEALTH_PATH to a path that checks the database" + benefit
 }
 
-func (s Setup) forUnlisted() string {
-	const hint = "FORWARD_STATUS_DONE does not list this status: " +
-		"answer a listed one after the commit, and send no output before it"
+func (s Setup) forUnlisted(status int) string {
+	hint := "FORWARD_STATUS_DONE does not list this status. " + Unlisted(status)
 
 	if s.HasHealthPath {
 		return hint
@@ -176,9 +180,12 @@ var mayBeRailsCSRF = regexp.MustCompile(`(?i)^$|<html|csrf|authenticity|unproces
 
 func (s Setup) forRejection(result forward.Result) string {
 	const hint = "the service rejects the messages: " +
-		"check its log, FORWARD_URL, and whether FORWARD_BODY should unwrap an envelope"
+		"check its log, FORWARD_URL, and whether FORWARD_BODY should unwrap an envelope or be a template"
 
 	switch {
+	case s.HasWorked && namesCSRF.Match(result.Excerpt):
+		return "the session or its CSRF token has ended: renew both in FORWARD_HEADERS. To hold the queue next time, " +
+			"list this status in FORWARD_STATUS_FAIL, and set FORWARD_HEALTH_PATH to a page that needs the login"
 	case s.HasWorked:
 		return "the service rejects these messages, although it accepted earlier ones: " +
 			"its response shows whether the messages or a change of the service are the cause"

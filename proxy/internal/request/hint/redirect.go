@@ -2,17 +2,20 @@ package hint
 
 import (
 	"cmp"
+	"net/http"
 	"net/url"
 	"regexp"
+
+	"rabbitonce/forward"
 )
 
-var loginPath = regexp.MustCompile(`(?i)log[-_]?[io]n|sign[-_]?in|auth|/sso`)
+var loginPath = regexp.MustCompile(`(?i)log[-_]?[io]n|sign[-_]?in|auth($|[^o]|oriz)|/sso`)
 
 // forRedirect compares the redirect's location with the target, which often shows the cause.
-func (s Setup) forRedirect(location string) string {
+func (s Setup) forRedirect(result forward.Result) string {
 	target := parseOrEmpty(s.Target)
-	wanted := parseOrEmpty(location)
-	facts := "the service redirects to " + cmp.Or(location, "another page") + ", and redirects are not followed: "
+	wanted := parseOrEmpty(result.Location)
+	facts := "the service redirects to " + cmp.Or(result.Location, "another page") + ", and redirects are not followed: "
 
 	switch {
 	case target.Path != "" && wanted.Path == target.Path+"/":
@@ -24,6 +27,11 @@ func (s Setup) forRedirect(location string) string {
 	case loginPath.MatchString(wanted.Path):
 		return facts + "put credentials into FORWARD_HEADERS. " +
 			"Never make a login page the FORWARD_URL: it answers 200, and messages would be lost"
+	}
+
+	if result.Status == http.StatusFound || result.Status == http.StatusSeeOther {
+		facts += "a form may redirect after its work, which each retry then repeats. " +
+			"If the service did the work, set " + s.SuccessSettings(result) + " (and retry no dead letter whose work is done). Otherwise "
 	}
 	return facts + "FORWARD_HEADERS may need Accept: application/json (after a failed validation), credentials, " +
 		"or X-Forwarded-Proto: https. Use the final URL only if it is the handler itself, or messages would be lost"

@@ -31,7 +31,8 @@ func (w *Watch) explainUnlisted(ctx context.Context, result forward.Result) deli
 		return delivery.CauseOtherPage
 	}
 
-	if len(w.cfg.StatusDone) > 0 && !w.cfg.Batches() && result.IsUnlisted2xx() { // a missing list or text gets other advice
+	lacksStatus := len(w.cfg.StatusDone) > 0 && !w.cfg.Batches() // a batch without a list gets other advice
+	if lacksStatus || errors.Is(result.Err, forward.ErrNoDoneText) {
 		w.noteUnlisted(result)
 	}
 	return delivery.CauseRequest
@@ -46,6 +47,7 @@ func (w *Watch) noteUnlisted(result forward.Result) {
 		Done:        w.cfg.StatusDone.String(),
 		Since:       now,
 		Last:        now,
+		LacksText:   errors.Is(result.Err, forward.ErrNoDoneText),
 	}
 
 	w.mu.Lock()

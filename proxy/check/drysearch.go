@@ -1,0 +1,127 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"rabbitonce/forward"
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/request/hint"
+	"rabbitonce/proxy/internal/request/search"
+)
+
+const (
+	searchPatience = 3 * time.Second // tells late work from missing work; both fail the check
+	searchInterval = 250 * time.Millisecond
+)
+
+const indexRemedy = "use a search that reads the database (in Gitea, ISSUE_INDEXER_TYPE = db), " +
+	"or set FORWARD_ON_UNKNOWN=deadletter in place of the FORWARD_LOOKUP_* settings"
+
+// drySearch proves the service's search with the work of the dry request.
+type drySearch struct {
+	subject findingSubject
+	client  *forward.Client
+	queue   *config.Queue
+	search  *search.Search
+}
+
+// run sends the dry request, and searches for its work before and after.
+func (d drySearch) run(ctx context.Context, request *forward.Request) []finding {
+	terms, err := d.search.TermsOf(request)
+	if err != nil {
+		return []finding{d.failure(err)}
+	}
+
+	foundBefore, err := d.search.Finds(ctx, terms)
+	if err != nil {
+		return []finding{d.failure(err)}
+	}
+	if foundBefore {
+		return []finding{d.subject.fail("the search finds the sample before it is sent", "give the sample an ID that the service has not seen")}
+	}
+
+	verdict, result := sendDryRequest(ctx, d.subject, d.client, d.queue, request)
+	if result.Status == 0 {
+		return []finding{verdict}
+	}
+
+	lag, err := d.awaitWork(ctx, terms)
+
+	switch {
+	case errors.Is(err, search.ErrBlind) && result.Outcome != forward.Done:
+		return []finding{verdict, d.subject.info("the search finds no work of the dry request")}
+	case errors.Is(err, search.ErrBlind):
+		return []finding{verdict, d.missingWork()}
+	case err != nil:
+		return []finding{verdict, d.failure(err)}
+	}
+
+	if result.Outcome != forward.Done {
+		verdict = d.subject.fail(verdict.Message+", although the search finds its work", d.uncountedRemedy(result))
+	}
+	return []finding{verdict, d.judgeFoundWork(ctx, terms, lag)}
+}
+
+// awaitWork returns how late the work appears, or search.ErrBlind. The lag is 0 if the first search finds the work,
+// however long that search takes.
+func (d drySearch) awaitWork(ctx context.Context, terms search.Terms) (lag time.Duration, err error) {
+	began := time.Now()
+
+	for lag <= searchPatience {
+		found, err := d.search.Finds(ctx, terms)
+		if found || err != nil {
+			return lag, err
+		}
+
+		select {
+		case <-time.After(searchInterval):
+			lag = time.Since(began)
+		case <-ctx.Done():
+			return lag, context.Cause(ctx)
+		}
+	}
+	return lag, search.ErrBlind
+}
+
+func (d drySearch) judgeFoundWork(ctx context.Context, terms search.Terms, lag time.Duration) finding {
+	if err := d.search.CheckFilter(ctx, terms); err != nil {
+		return d.failure(err)
+	}
+
+	if lag > 0 {
+		problem := fmt.Sprintf("the search finds the dry request's work only after %s. "+
+			"An index that lags can lose entries in a crash, and their work would be repeated", lag.Round(time.Millisecond))
+		return d.subject.fail(problem, indexRemedy)
+	}
+	return d.subject.ok("the search finds the dry request's work at once")
+}
+
+func (d drySearch) missingWork() finding {
+	return d.subject.fail("the dry request counts as a success, but the search does not find its work",
+		"look in the service. If the work is missing, messages would be lost: set FORWARD_DONE_TEXT to a text that only a success has. "+
+			"If it is there, let FORWARD_LOOKUP_URL list every state, and search and show the field that holds FORWARD_LOOKUP_TEXT. "+
+			"If the search finds it later, "+indexRemedy)
+}
+
+// uncountedRemedy is for an answer that does not count as a success, although the work was done.
+func (d drySearch) uncountedRemedy(result forward.Result) string {
+	setup := hint.Setup{Target: d.client.Target()}
+
+	switch {
+	case errors.Is(result.Err, forward.ErrNoDoneText):
+		return "set " + setup.DoneText(result)
+	case errors.Is(result.Err, forward.ErrFailText):
+		return "set FORWARD_FAIL_TEXT to a text that no success has"
+	case result.Err == nil && result.Status < http.StatusBadRequest:
+		return "set " + setup.SuccessSettings(result)
+	case result.Outcome == forward.Unknown:
+		return "read in the service's log why it fails after its work"
+	}
+	return fmt.Sprintf("add %d to FORWARD_STATUS_UNKNOWN, and read in the service's log why it fails after its work", result.Status)
+}
+
+func (d drySearch) failure(err error) finding { return d.subject.fail(err.Error(), search.Remedy(err)) }
