@@ -17,6 +17,7 @@ MUTATION ?= .
 ROUNDS ?= 9
 RUNS ?= 10
 ORDERS ?= 2000
+APPLICATIONS ?= gitea trac wordpress
 FAULTS_SECONDS ?= 300
 
 # Tools are built once for each version, theirs and Go's.
@@ -95,7 +96,8 @@ job-servers: e2e ## test on Debian's RabbitMQ, Redis and databases
 
 job-newest-broker: newest-broker ## test on the newest RabbitMQ
 
-job-stacks: php-fpm page ## test beside php-fpm and a browser
+job-stacks: APPLICATIONS = trac
+job-stacks: php-fpm page applications ## test beside php-fpm, a browser and Trac
 
 job-release: docs-commands install-check ## run the manual's commands, and install the packages
 
@@ -181,6 +183,11 @@ examples: $(GOTESTSUM) ## test the example services under crashes; needs root (O
 	@.ci/install nginx clients
 	@dotnet=$$(.ci/dotnet); DOTNET=$$dotnet ORDERS=$(ORDERS) \
 		$(SERVER_TEST) -tags stacks -parallel 6 -skip '^TestWorker' $(SUITE)/stacks/examples
+
+applications: $(GOTESTSUM) ## test the manual's settings for real applications under crashes (APPLICATIONS="gitea trac wordpress")
+	@.ci/install rabbitmq redis curl
+	@.ci/applications $(APPLICATIONS)
+	@$(SERVER_TEST) -tags stacks -run '(?i)^Test($(subst $() ,|,$(strip $(APPLICATIONS))))' $(SUITE)/stacks/applications
 
 page: $(GOTESTSUM) ## test the status page in a browser; screenshots go to .cache/page
 	@.ci/install

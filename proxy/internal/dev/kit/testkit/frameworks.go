@@ -11,6 +11,17 @@ import (
 // starts in dir. Of this machine's files it sees only the temporary folder, so dir must be below that.
 func InFrameworks(t testing.TB, dir string, argv ...string) []string {
 	t.Helper()
+	frameworks := root(ServerFolder(t, "frameworks"))
+	if !isFile(frameworks.enter()) {
+		t.Fatalf("%s is missing: run .ci/servers frameworks", frameworks)
+	}
+
+	return append([]string{"env", "TMPDIR=" + os.TempDir(), frameworks.enter(), "env", "--chdir", dir}, argv...)
+}
+
+// ServerFolder returns the absolute path at which the scripts in .ci install a server.
+func ServerFolder(t testing.TB, name string) string {
+	t.Helper()
 	servers := cmp.Or(os.Getenv("RABBITONCE_SERVERS"), ".cache/servers")
 	if !filepath.IsAbs(servers) {
 		repository, err := filepath.Abs(RepositoryPath("."))
@@ -20,10 +31,5 @@ func InFrameworks(t testing.TB, dir string, argv ...string) []string {
 		servers = filepath.Join(repository, servers)
 	}
 
-	frameworks := root(filepath.Join(servers, "frameworks"))
-	if !isFile(frameworks.enter()) {
-		t.Fatalf("%s is missing: run .ci/servers frameworks", frameworks)
-	}
-
-	return append([]string{"env", "TMPDIR=" + os.TempDir(), frameworks.enter(), "env", "--chdir", dir}, argv...)
+	return filepath.Join(servers, name)
 }
