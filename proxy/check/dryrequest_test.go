@@ -136,8 +136,9 @@ func TestTheDryRequestLeadsToWorkingSettings(t *testing.T) {
 		"a missing field":    {tracker{}, "FORWARD_BODY=form:a={json:/title}", levelFail, "was not sent"},
 		"a public profile":   {tracker{publicProfile: true}, sound, levelWarn, "passes without the login"},
 
-		"uncounted work":    {tracker{}, searches, levelFail, "finds its work: set FORWARD_STATUS_DONE=303 and FORWARD_DONE_TEXT=/ticket/\n"},
-		"a wrong text":      {tracker{location: "/p/7#comment-5"}, sound, levelFail, "finds its work: set FORWARD_DONE_TEXT='#comment-'"},
+		"uncounted work":    {tracker{}, searches, levelFail, "has succeeded, set FORWARD_STATUS_DONE=303 and FORWARD_DONE_TEXT=/ticket/\n"},
+		"a wrong text":      {tracker{location: "/p/7#comment-5"}, sound, levelFail, "has succeeded, set FORWARD_DONE_TEXT='#comment-'"},
+		"a stored refusal":  {tracker{status: 200, page: "declined"}, searches + "FORWARD_DONE_TEXT=paid", levelFail, "leave out states"},
 		"work before a 503": {tracker{status: 503}, sound, levelFail, "add 503 to FORWARD_STATUS_UNKNOWN"},
 		"a false success":   {tracker{savesNothing: true}, sound, levelFail, "does not find its work"},
 		"a lagging index":   {tracker{lag: time.Millisecond}, sound, levelFail, "only after 250ms"},

@@ -21,6 +21,10 @@ const (
 const indexRemedy = "use a search that reads the database (in Gitea, ISSUE_INDEXER_TYPE = db), " +
 	"or set FORWARD_ON_UNKNOWN=deadletter in place of the FORWARD_LOOKUP_* settings"
 
+// failedItemRemedy comes before any advice to count an answer as a success, because a service may store what it refuses.
+const failedItemRemedy = "look at that item in the service. If it has failed, like a declined payment, messages would be lost: " +
+	"let FORWARD_LOOKUP_URL leave out states that mean failure. Only if it has succeeded, "
+
 // drySearch proves the service's search with the work of the dry request.
 type drySearch struct {
 	subject findingSubject
@@ -61,7 +65,7 @@ func (d drySearch) run(ctx context.Context, request *forward.Request) []finding 
 	}
 
 	if result.Outcome != forward.Done {
-		verdict = d.subject.fail(verdict.Message+", although the search finds its work", d.uncountedRemedy(result))
+		verdict = d.subject.fail(verdict.Message+", although the search finds its work", failedItemRemedy+d.uncountedRemedy(result))
 	}
 	return []finding{verdict, d.judgeFoundWork(ctx, terms, lag)}
 }
@@ -103,7 +107,8 @@ func (d drySearch) judgeFoundWork(ctx context.Context, terms search.Terms, lag t
 func (d drySearch) missingWork() finding {
 	return d.subject.fail("the dry request counts as a success, but the search does not find its work",
 		"look in the service. If the work is missing, messages would be lost: set FORWARD_DONE_TEXT to a text that only a success has. "+
-			"If it is there, let FORWARD_LOOKUP_URL list every state, and search and show the field that holds FORWARD_LOOKUP_TEXT. "+
+			"If it is there, let FORWARD_LOOKUP_URL list every state except those that mean failure, "+
+			"and search and show the field that holds FORWARD_LOOKUP_TEXT. "+
 			"If the search finds it later, "+indexRemedy)
 }
 
