@@ -121,6 +121,9 @@ func (c *Client) writeContentHeaders(w *headerWriter, customType template, r *Re
 		c.warnings.checkJSONType(contentType, r.Body)
 	}
 	c.warnings.checkSpringBatch(r)
+	if c.config.Template == nil {
+		c.warnings.checkEnvelope(r.ContentType, override)
+	}
 
 	w.add("Content-Type", contentType)
 	w.addNonEmpty("Content-Encoding", encoding)

@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"rabbitonce/forward/internal/fastcgi"
 )
 
 const probeTimeout = 5 * time.Second
@@ -50,7 +52,7 @@ func (c *Client) probeHealthPath(ctx context.Context) error {
 		if portErr := c.wrongPortError(ctx, err); portErr != nil {
 			return portErr
 		}
-		return c.redact(fmt.Errorf("get %s: %w", address, err))
+		return c.redact(fmt.Errorf("get %s: %w", address, c.explainFatal(err)))
 	}
 	c.rememberHTTP()
 	_ = response.Body.Close()
@@ -66,6 +68,8 @@ func (c *Client) probeHealthPath(ctx context.Context) error {
 		}
 		statusErr = fmt.Errorf("%w. %s", statusErr, HostHint)
 	}
+
+	statusErr = c.withPHPError(statusErr, fastcgi.ErrorLine(response, nil))
 	return fmt.Errorf("get %s: %w", address, healthStatusError{status: response.StatusCode, wanted: statusErr})
 }
 
@@ -79,6 +83,12 @@ func (e healthStatusError) Error() string { return fmt.Sprintf("status %d, %v", 
 
 // HealthStatus returns the status of the answer.
 func (e healthStatusError) HealthStatus() int { return e.status }
+
+// whyUnhealthy is the reason, in /status, of a service that answers its health check with a failure.
+const whyUnhealthy = "unhealthy"
+
+// Why tells the status page that the service was reached.
+func (healthStatusError) Why() string { return whyUnhealthy }
 
 // MissingPath is a path that no service has.
 const MissingPath = "/rabbitonce-no-such-path"

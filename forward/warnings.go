@@ -38,6 +38,7 @@ type warnings struct {
 	warnedJSONType    atomic.Bool
 	warnedHeaderCase  atomic.Bool
 	warnedSpringBatch atomic.Bool
+	warnedEnvelope    atomic.Bool
 }
 
 // SetLogger makes the client warn of likely mistakes in its settings, and of suspicious answers. Call it before the
@@ -91,5 +92,19 @@ func (w *warnings) checkSpringBatch(r *Request) {
 		w.board.Warn("a message is a Spring batch: it is sent as one request, with one ID",
 			"hint", "publish with RabbitTemplate instead of BatchingRabbitTemplate, "+
 				"or split the body: each part follows its length in 4 bytes")
+	}
+}
+
+const massTransitType = "application/vnd.masstransit+json"
+
+// checkEnvelope warns of MassTransit's envelope, which a handler that expects the message reads as default values.
+// configuredType is the Content-Type of FORWARD_HEADERS, by which a service shows that it expects the envelope.
+func (w *warnings) checkEnvelope(contentType, configuredType string) {
+	isUnexpected := strings.HasPrefix(contentType, massTransitType) && !strings.HasPrefix(configuredType, massTransitType)
+	if isUnexpected && !w.warnedEnvelope.Load() {
+		w.warnedEnvelope.Store(true)
+		w.board.Warn("MassTransit's envelope is sent whole: the service may read it as an empty message",
+			"hint", "set FORWARD_BODY=json:/message. If the service expects the envelope, "+
+				"add the line Content-Type: "+massTransitType+" to FORWARD_HEADERS")
 	}
 }

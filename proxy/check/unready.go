@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/request/proxyprobe"
 )
 
 // healthStatusError is the error of a probe whose health path has answered with the wrong status.
@@ -26,6 +27,8 @@ func unreadyRemedy(err error) string {
 	netErr, isNetErr := errors.AsType[net.Error](err)
 
 	switch {
+	case proxyprobe.IsUnhealthy(err): // without a status, the script has died
+		return "correct the error that PHP reports"
 	case unknownHost:
 		return "correct the host in FORWARD_URL, or run check where that name is known"
 	case untrusted:

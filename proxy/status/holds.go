@@ -103,8 +103,11 @@ func downBehindProxy(s Snapshot) Notice {
 }
 
 const unreachableRemedy = "Check the service and its log, then FORWARD_URL and FORWARD_HEALTH_PATH. " +
-	"After a status 401 or 403, check the token in FORWARD_HEADERS. " +
 	"The queue resumes within about 2 seconds after the service is back."
+
+const unhealthyRemedy = "Read the service's log, and check what it depends on, such as its database. " +
+	"After a status 401 or 403, check the token in FORWARD_HEADERS. After 404 or a redirect, check FORWARD_HEALTH_PATH. " +
+	"The queue resumes within about 2 seconds after the service is healthy."
 
 // serviceDown returns a notice if the service is down. The text depends on how the outage was detected.
 func serviceDown(s Snapshot) *Notice {
@@ -125,6 +128,12 @@ func serviceDown(s Snapshot) *Notice {
 		})
 	case WhyBehindProxy:
 		return s.Service.ifDown(downBehindProxy(s))
+	case proxyprobe.WhyUnhealthy:
+		return s.Service.ifDown(Notice{
+			What:      "the service is unhealthy",
+			Meanwhile: "The service answers, but fails its health check. Messages wait in the queue.",
+			Remedy:    unhealthyRemedy,
+		})
 	}
 
 	return s.Service.ifDown(Notice{

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"io"
 	"net"
 	"net/http"
 )
@@ -35,13 +34,13 @@ func (t *Transport) RoundTrip(httpRequest *http.Request) (*http.Response, error)
 		return nil, err
 	}
 	if err := answer.Problem(); err != nil {
-		return nil, err
+		return nil, &answerError{error: err, answer: &answer}
 	}
 
 	return &http.Response{
 		StatusCode: answer.Status,
 		Header:     answer.Header,
-		Body:       io.NopCloser(bytes.NewReader(answer.Body)),
+		Body:       &answerBody{Reader: bytes.NewReader(answer.Body), answer: &answer},
 		Request:    httpRequest,
 	}, nil
 }

@@ -22,6 +22,7 @@ const madeUpMethod = "PROBE"
 // Server sends requests to the server of FORWARD_URL. [forward.Client] implements it.
 type Server interface {
 	Ask(ctx context.Context, method, path string) (status int, header http.Header, body []byte, err error)
+	Probe(ctx context.Context) error
 	ProbeScript(ctx context.Context) error
 	Target() string
 }
@@ -152,7 +153,7 @@ func (p *Probe) probePath(ctx context.Context) Result {
 		case errors.Is(requestCtx.Err(), context.DeadlineExceeded): // the probe's own time limit
 			return Result{State: Down, Text: fmt.Sprintf("%s got no answer in %v", request, Timeout)}
 		case p.UsesHealthPath():
-			return Result{State: Down, Text: fmt.Sprintf("%s failed: %v", request, err)}
+			return Result{State: Down, Text: fmt.Sprintf("%s failed: %v", request, err), Unhealthy: IsUnhealthy(err)}
 		default: // hardened servers hang up on unknown methods
 			return Result{State: Inconclusive, Text: fmt.Sprintf("%s failed: %v", request, err)}
 		}
@@ -193,7 +194,7 @@ func (p *Probe) classify(request string, answer proxies.Answer) Result {
 			return Result{State: ProxyOnly, Text: text + " from a cache", Cached: true}
 		}
 	} else if serviceSent503 && !p.healthyHandlerMaySend503() {
-		return Result{State: Down, Text: text}
+		return Result{State: Down, Text: text, Unhealthy: true}
 	}
 
 	if fromProxy {
@@ -223,6 +224,7 @@ func unhealthyResult(text string, answer proxies.Answer, statusErr error) Result
 		State:         Down,
 		Text:          text + ", " + statusErr.Error(),
 		Unexpected2xx: is2xx,
+		Unhealthy:     !is2xx,
 	}
 }
 

@@ -23,6 +23,8 @@ func (s *fixedServer) Ask(_ context.Context, method, path string) (int, http.Hea
 	s.asked = append(s.asked, method+" "+path)
 	return s.answer.Status, s.answer.Header, s.answer.Body, nil
 }
+func (s *fixedServer) Probe(context.Context) error { return nil }
+
 func (s *fixedServer) ProbeScript(context.Context) error { return nil }
 func (s *fixedServer) Target() string                    { return s.target }
 

@@ -33,6 +33,8 @@ type Result struct {
 	ReportedByProxy bool
 	// Unexpected2xx says that the state is Down because the health path got a 2xx that FORWARD_HEALTH_STATUS does not list.
 	Unexpected2xx bool
+	// Unhealthy says that the state is Down because the service has answered with a failure.
+	Unhealthy bool
 	// Cached says that the state is ProxyOnly because a cache answered.
 	Cached bool
 }

@@ -28,8 +28,7 @@ func (p *Probe) probeFastCGI(ctx context.Context) Result {
 	if p.UsesHealthPath() {
 		result := p.probePath(ctx)
 		if result.State == Down {
-			result.ReportedByProxy = false // with FastCGI there is no proxy
-			return result
+			return p.explainFastCGI(ctx, result)
 		}
 	}
 
@@ -41,4 +40,20 @@ func (p *Probe) probeFastCGI(ctx context.Context) Result {
 		return Result{State: Down, Text: err.Error()}
 	}
 	return Result{State: Up}
+}
+
+// explainFastCGI completes the result of a failed health check.
+func (p *Probe) explainFastCGI(ctx context.Context, result Result) Result {
+	if result.ReportedByProxy { // with FastCGI there is no proxy
+		result.ReportedByProxy = false
+		result.Unhealthy = true
+	}
+	if !result.Unhealthy {
+		return result
+	}
+
+	if err := p.server.Probe(ctx); IsUnhealthy(err) { // unlike Ask, it reports what PHP wrote to stderr
+		result.Text = err.Error()
+	}
+	return result
 }

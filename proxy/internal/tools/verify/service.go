@@ -17,6 +17,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/request/proxyprobe"
 )
 
 const (
@@ -132,16 +133,22 @@ func (s *service) close() {
 // probe fails unless every process of the service accepts requests.
 func (s *service) probe(ctx context.Context) error {
 	if err := awaitReady(ctx, s.first); err != nil {
-		remedy := "start it, or correct --url"
-		if s.settings.Forward.HealthPath != "" {
-			remedy += ". After 401 or 403, set or correct its token, as in " + exampleToken
-		}
-		return fmt.Errorf("the service is not ready: %w: %s", err, remedy)
+		return notReadyError("the service", "--url", err)
 	}
 	if err := awaitReady(ctx, s.second); err != nil {
-		return fmt.Errorf("the second process is not ready: %w: start it, or correct --second-url", err)
+		return notReadyError("the second process", "--second-url", err)
 	}
 	return nil
+}
+
+// notReadyError explains the failed probe of the process whose URL is in flag.
+func notReadyError(process, flag string, err error) error {
+	if !proxyprobe.IsUnhealthy(err) {
+		return fmt.Errorf("%s is not ready: %w: start it, or correct %s", process, err, flag)
+	}
+
+	return fmt.Errorf("%s is unhealthy: %w: read its log, and check its database, %s and FORWARD_HEALTH_PATH. "+
+		"After 401 or 403, set or correct its token, as in %s", process, err, flag, exampleToken)
 }
 
 // awaitReady gives a service time to start, or to fill its caches at the first request.

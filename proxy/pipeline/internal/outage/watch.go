@@ -219,6 +219,8 @@ func problemOf(probed proxyprobe.Result) error {
 		return explainedError{text: "the service is down behind its proxy: " + probed.Text, why: status.WhyBehindProxy}
 	case probed.Unexpected2xx:
 		return explainedError{text: "something other than your service answers: " + probed.Text, why: status.WhyStranger}
+	case probed.Unhealthy:
+		return explainedError{text: probed.Text, why: proxyprobe.WhyUnhealthy}
 	default:
 		return errors.New(probed.Text)
 	}

@@ -83,3 +83,44 @@ func TestTheLogNamesADeadLetterAsTheNextStep(t *testing.T) {
 		w.WantLogged(1, "the outcome of a request is unknown", "next=dead-letter")
 	})
 }
+
+func TestAWholeEnvelopeOfMassTransitIsPointedOut(t *testing.T) {
+	const envelopeType = "application/vnd.masstransit+json"
+
+	for setting, warnings := range map[string]int{
+		"FORWARD_BODY=raw": 1,
+		"FORWARD_HEADERS=Content-Type: application/json": 1,
+		"FORWARD_BODY=json:/message":                     0,
+		"FORWARD_HEADERS=Content-Type: " + envelopeType:  0,
+	} {
+		world.RunCase(t, setting, world.Options{}, func(_ *testing.T, w *world.World) {
+			r := w.Start("first", setting)
+			for _, id := range []string{"a", "b"} {
+				deliver(w, amqp.Publishing{MessageId: id, ContentType: envelopeType, Body: []byte(`{"message": {"amount": 1}}`)})
+			}
+
+			w.WantLogged(warnings, "MassTransit's envelope is sent whole")
+			w.Want("standing warnings", len(r.Status().Queues[0].SetupWarnings), warnings)
+			r.WantAdmin("GET /queues/orders/messages", 200, `"notices": []`)
+		})
+	}
+}
+
+func TestAServiceThatFailsItsHealthCheckIsCalledUnhealthy(t *testing.T) {
+	options := world.Options{Environ: []string{"FORWARD_HEALTH_PATH=/health"}}
+
+	world.Run(t, options, func(_ *testing.T, w *world.World) {
+		running := w.Start("running")
+		deliver(w, world.Message("before"))
+
+		w.Handle(func(world.Request) world.Reply { return world.Reply{Status: 500} })
+		w.HandleGet(func(world.Request) world.Reply { return world.Reply{Status: 503} })
+		starting := w.Start("starting")
+		w.Publish(world.IDs("m", 10)...)
+		time.Sleep(time.Minute)
+
+		for _, r := range []*world.Replica{running, starting} {
+			r.WantAdmin("GET /queues/orders/messages", 200, "the service is unhealthy")
+		}
+	})
+}

@@ -1,0 +1,47 @@
+package forward
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode"
+
+	"rabbitonce/forward/internal/fastcgi"
+)
+
+// The application's own credentials, as an error about a connection may quote them. The status page needs no login.
+var (
+	urlCredentials   = regexp.MustCompile(`://\S*@`)
+	namedCredentials = regexp.MustCompile(`(?i)((?:password|pwd|secret|token|key|auth)(?:=|": ?))("[^"]*"|'[^']*'|[^\s;&]+)`)
+)
+
+// fatalHealthError is a fatal error of PHP in the script that answers a health check.
+type fatalHealthError struct{ error }
+
+func (e fatalHealthError) Unwrap() error { return e.error }
+
+// Why tells the status page that the service was reached.
+func (fatalHealthError) Why() string { return whyUnhealthy }
+
+// explainFatal adds PHP's error to the error of a health check whose script has died. Other errors stay as they are.
+func (c *Client) explainFatal(err error) error {
+	if !errors.Is(err, fastcgi.ErrFatal) {
+		return err
+	}
+	return fatalHealthError{c.withPHPError(err, fastcgi.ErrorLine(nil, err))}
+}
+
+// withPHPError adds the start of a line that PHP has reported to err, without secrets and control characters.
+func (c *Client) withPHPError(err error, line string) error {
+	if line == "" {
+		return err
+	}
+
+	line = c.Redact(line)
+	line = urlCredentials.ReplaceAllString(line, "://***@")
+	line = namedCredentials.ReplaceAllString(line, "${1}***")
+
+	words := strings.FieldsFunc(line, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
+	return fmt.Errorf("%w; PHP reports: %.400s", err, strings.Join(words, " "))
+}
