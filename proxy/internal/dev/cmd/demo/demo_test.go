@@ -39,17 +39,17 @@ func TestDemo(t *testing.T) {
 		`(?m)^publisher restarts.* plain: 3 CHARGED TWICE +\| rabbitonce: 3 skipped$`,
 		`(?m)^service crashes.* plain: 6 charged +\| rabbitonce: 6 charged$`,
 		`(?m)^order-19 charged, broker lost.* plain: CHARGED TWICE +\| rabbitonce: skipped$`,
-		`(?m)^order-23 charged, kill -9.* plain: CHARGED TWICE +\| rabbitonce: needs review$`,
+		`(?m)^order-23 charged, kill -9.* plain: CHARGED TWICE +\| rabbitonce: skipped$`,
 		`(?m)^published +40 +40$`,
 		`(?m)^distinct orders +36 +36$`,
 		`(?m)^charges +41 +35$`,
 		`(?m)^charged twice +6 +0$`,
 		`(?m)^lost +1 +0$`,
-		`(?m)^dead letters +0 +2$`,
+		`(?m)^dead letters +0 +1$`,
 		`(?m)^  rejected +0 +1$`,
-		`(?m)^  unknown-outcome +0 +1$`,
-		`(?m)^needs review +0 +1$`,
-		`(?m)^needs review: order-23: .* 1 charge\(s\)`,
+		`(?m)^needs review +0 +0$`,
+		`(?m)^  FORWARD_ON_UNKNOWN=lookup$`,
+		`(?m)^The default, FORWARD_ON_UNKNOWN=retry, would have charged that order twice`,
 	} {
 		if !regexp.MustCompile(want).MatchString(out.String()) {
 			t.Errorf("no line of the output matches %s", want)

@@ -2,7 +2,8 @@
 //
 // Run it with `make demo`. A fanout exchange sends the same orders to two queues. Package plainconsumer reads one and
 // rabbitonce the other. Each calls a service that charges every order it receives, duplicates included. The plain consumer's
-// queue has no dead-letter exchange, so a message that it rejects is lost.
+// queue has no dead-letter exchange, so a message that it rejects is lost. rabbitonce settles an unknown outcome by the
+// service's search (policy.go).
 //
 // # Servers
 //

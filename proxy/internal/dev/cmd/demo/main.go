@@ -91,7 +91,7 @@ func printNext(out io.Writer, took time.Duration) {
 	_, _ = fmt.Fprintf(out, `
 The demo took %.0f s. What to do next:
   make test            the everyday tests, with each guarantee on real servers
-  README.md            how to put rabbitonce in front of your service: four environment variables
+  README.md            how to put rabbitonce in front of your service
   docs/5-reference/guarantees.md   the guarantees, their limits, and unknown outcomes
   rabbitonce console   see, correct and retry dead letters of your own in a browser: docs/1-learn/quickstart.md, step 5
 `, took.Seconds())

@@ -42,7 +42,10 @@ func run(ctx context.Context, o options) (result tally, err error) {
 	p.table(count(s.plain.books(confirmed)), result)
 	if !result.kept() {
 		p.line("%s", s.rabbitonce.tail())
+		return result, nil
 	}
+
+	p.policy()
 	return result, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,12 +14,13 @@ import (
 )
 
 // shop is a service that charges the orders POSTed to it. It looks at no key: an order that comes twice is charged twice.
-// Its journal survives its crashes, as a database would.
+// Its journal survives its crashes, as a database would. Like most applications, it can search what it has stored.
 type shop struct {
 	*testkit.Service
 
 	mu      sync.Mutex
 	charges []string         // the journal: the ID of each charge
+	notes   []string         // the free text of each charge
 	posts   map[string]int   // requests by order, refused ones included
 	holds   map[string]*hold // answers to hold back, by order
 }
@@ -39,7 +41,7 @@ func openShop() (*shop, error) {
 		return nil, err
 	}
 	service.KeepBodies()
-	service.Other(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusMethodNotAllowed) })
+	service.Other(s.get)
 	s.Service = service
 	return s, nil
 }
@@ -49,6 +51,7 @@ func (s *shop) charge(r testkit.Received) testkit.Action {
 	var o struct {
 		MessageID string `json:"messageId"`
 		Amount    int    `json:"amount"`
+		Note      string `json:"note"`
 	}
 	err := json.Unmarshal(r.Body, &o)
 	s.mu.Lock()
@@ -58,13 +61,41 @@ func (s *shop) charge(r testkit.Received) testkit.Action {
 		return testkit.Action{Status: http.StatusBadRequest, Body: []byte("the amount is not a number\n")}
 	}
 	s.charges = append(s.charges, o.MessageID)
-	action := testkit.Action{Delay: workTime, Status: http.StatusNoContent}
+	s.notes = append(s.notes, o.Note)
+	action := testkit.Action{Delay: workTime, Status: http.StatusCreated}
 	if h := s.holds[o.MessageID]; h != nil {
 		delete(s.holds, o.MessageID)
 		action.Wait = h.release
 		close(h.charged)
 	}
 	return action
+}
+
+// get handles the health path and the search.
+func (s *shop) get(w http.ResponseWriter, r *http.Request) {
+	switch r.URL.Path {
+	case "/health":
+		w.WriteHeader(http.StatusOK)
+	case "/orders":
+		found := s.search(r.URL.Query().Get("search"))
+		_ = json.NewEncoder(w).Encode(found) // fails only if the caller has gone
+	default:
+		http.NotFound(w, r)
+	}
+}
+
+// search returns the notes that contain text, by order.
+func (s *shop) search(text string) map[string]string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	found := map[string]string{}
+	for i, note := range s.notes {
+		if strings.Contains(note, text) {
+			found[s.charges[i]] = note
+		}
+	}
+	return found
 }
 
 // holdBack holds the answer to the next charge of an order.

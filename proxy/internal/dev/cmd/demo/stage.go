@@ -142,24 +142,27 @@ func (s *stage) equip() error {
 	s.plain.env = plainConfig{brokerURL: url, queue: s.plain.queue, serviceURL: s.plain.shop.URL + "/orders"}.environment()
 	s.rabbitonce.binary = s.servers.Binary.Path
 	s.rabbitonce.env = map[string]string{
-		"RABBITMQ_URL":        url,
-		"REDIS_URL":           s.servers.RedisURL,
-		"QUEUES":              s.rabbitonce.queue,
-		"FORWARD_URL":         s.rabbitonce.shop.URL + "/orders",
-		"DEDUP_ID_FROM":       "json:/messageId",
-		"FORWARD_ON_UNKNOWN":  "deadletter",
-		"FORWARD_STATUS_DONE": "204",
-		"FORWARD_TIMEOUT":     "5s",
-		"DEDUP_LEASE":         "4s",
-		"RETRY_BACKOFF":       "1s,5s",
-		"RETRY_HOLD":          "1m", // no wait queues, which the demo would have to remove
-		"RETRY_MAX_AGE":       "5m",
-		"DEDUP_RETENTION":     leftoverLife.String(),
-		"DEDUP_PREFIX":        s.name,
-		"DEDUP_CONSUMER":      consumerName,
-		"DEADLETTER_QUEUE":    s.rabbitonce.dead,
-		"LOG_LEVEL":           "debug", // a line for each delivery that it is done with, see settledMessage
+		"RABBITMQ_URL":     url,
+		"REDIS_URL":        s.servers.RedisURL,
+		"QUEUES":           s.rabbitonce.queue,
+		"FORWARD_URL":      s.rabbitonce.shop.URL + "/orders",
+		"DEDUP_ID_FROM":    "json:/messageId",
+		"FORWARD_TIMEOUT":  "5s",
+		"DEDUP_LEASE":      "4s",
+		"RETRY_BACKOFF":    "1s,5s",
+		"RETRY_HOLD":       "1m", // no wait queues, which the demo would have to remove
+		"RETRY_MAX_AGE":    "5m",
+		"DEDUP_RETENTION":  leftoverLife.String(),
+		"DEDUP_PREFIX":     s.name,
+		"DEDUP_CONSUMER":   consumerName,
+		"DEADLETTER_QUEUE": s.rabbitonce.dead,
+		"LOG_LEVEL":        "debug", // a line for each delivery that it is done with, see settledMessage
 	}
+	for _, setting := range policy(s.rabbitonce.shop.URL) {
+		name, value, _ := strings.Cut(setting, "=")
+		s.rabbitonce.env[name] = value
+	}
+
 	return nil
 }
 
