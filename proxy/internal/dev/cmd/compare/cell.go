@@ -20,6 +20,9 @@ import (
 // order is the ID of the one order of a cell.
 const order = "order-1"
 
+// searchPath is the service's search.
+const searchPath = "/search"
+
 // cell is one contender that meets one trouble.
 type cell struct {
 	contender contender
@@ -35,6 +38,7 @@ type cell struct {
 	mu    sync.Mutex
 	first *testkit.Action // what the service does with the first request; nil is to work
 	done  bool            // the inbox has the key
+	body  string          // of the latest request
 }
 
 // open makes all that a cell needs, and starts the consumer.
@@ -54,6 +58,7 @@ func (c *cell) open(ctx context.Context) error {
 	if err := errors.Join(brokerErr, storeErr, serviceErr); err != nil {
 		return err
 	}
+	c.service.KeepBodies()
 	c.service.Other(c.lookup)
 	c.way, wayErr = testkit.NewFaultProxy(c.service.Addr, testkit.Raw)
 	if err := errors.Join(wayErr, c.client.DeclareClassic(c.queue, nil), c.client.DeclareClassic(c.dead(), nil)); err != nil {
@@ -68,6 +73,7 @@ func (c *cell) dead() string { return c.queue + ".dead" }
 func (c *cell) serve(r testkit.Received) testkit.Action {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.body = string(r.Body)
 	action := testkit.Action{Works: true}
 	if c.first != nil {
 		action, c.first = *c.first, nil
@@ -85,9 +91,27 @@ func (c *cell) serve(r testkit.Received) testkit.Action {
 
 // lookup answers whether the work was done.
 func (c *cell) lookup(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == searchPath {
+		_, _ = fmt.Fprint(w, c.search(r.URL.Query().Get("q"))) // fails only if the caller has gone
+		return
+	}
+
 	if strings.HasPrefix(r.URL.Path, "/done/") && (r.URL.Path != "/done/"+order || c.executions() == 0) {
 		w.WriteHeader(http.StatusNotFound)
 	}
+}
+
+// search returns the order as the service has stored it, if its work is done and it contains text.
+func (c *cell) search(text string) string {
+	isStored := c.executions() > 0
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if isStored && strings.Contains(c.body, text) {
+		return c.body
+	}
+	return "no results"
 }
 
 // executions returns how often the work of the order was done.

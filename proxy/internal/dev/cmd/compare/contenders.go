@@ -19,6 +19,7 @@ type contender struct {
 	work    strategy // of our small programs; nil is rabbitonce
 	unknown string   // rabbitonce's FORWARD_ON_UNKNOWN
 	inbox   bool     // the service does the work of a key once
+	search  bool     // the lookup is a search for a mark in the service's work
 }
 
 var contenders = []contender{
@@ -28,6 +29,7 @@ var contenders = []contender{
 	{name: "rabbitonce, `retry`", unknown: "retry"},
 	{name: "rabbitonce, `deadletter`", unknown: "deadletter"},
 	{name: "rabbitonce, `lookup`", unknown: "lookup"},
+	{name: "rabbitonce, `lookup` by a search", unknown: "lookup", search: true},
 	{name: "plain consumer, inbox in the service", work: (*consumer).Forward, inbox: true},
 	{name: "rabbitonce, inbox in the service", unknown: "retry", inbox: true},
 	{name: "rabbitonce, `table`", unknown: "table"}, // its inbox is in PostgreSQL
@@ -71,6 +73,12 @@ func (c contender) environment(serviceURL, prefix, tableURL string) map[string]s
 	}
 	if c.unknown == "lookup" {
 		env["FORWARD_LOOKUP_URL"] = serviceURL + "/done/{id}"
+	}
+	if c.search {
+		env["FORWARD_BODY"] = "form:order={json:/orderId}&note={mark}"
+		env["FORWARD_LOOKUP_URL"] = serviceURL + searchPath + "?q={mark}"
+		env["FORWARD_LOOKUP_TEXT"] = "{mark}"
+		env["FORWARD_HEALTH_PATH"] = "/health"
 	}
 	if c.unknown == "table" {
 		env["FORWARD_TABLE_URL"] = tableURL
