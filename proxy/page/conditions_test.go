@@ -230,6 +230,13 @@ func TestConditions(t *testing.T) {
 			[]string{"Messages were sent again after a crash"},
 		},
 
+		"an expired call": {
+			func(s snapshot) { s.LastExpiredCall = ago(time.Minute) },
+			"expired-calls", consumed,
+			[]string{"expired before their turn", "FORWARD_CONCURRENCY"},
+		},
+		"an expired call, long ago": {func(s snapshot) { s.LastExpiredCall = ago(time.Hour) }, "", consumed, nil},
+
 		"a run of duplicates": {
 			func(s snapshot) { s.DuplicateRun = &duplicaterun.Report{Length: 500, Last: *ago(time.Minute)} },
 			"duplicates", consumed,

@@ -67,6 +67,7 @@ func (q *Queue) Status() status.Queue {
 	s.InWaitQueues = q.symptoms.InWaitQueues()
 	s.SharedIDs = q.source.Telemetry.SharedIDs()
 	s.DuplicateRun = q.source.Telemetry.DuplicateRun.Report()
+	s.LastExpiredCall = q.source.Telemetry.LastExpiredCall()
 	s.WithoutID = q.source.Telemetry.WithoutID()
 	s.LastRepeatAfterTakeover = q.source.Telemetry.LastRepeatAfterTakeover()
 	s.Retrying, s.Unclaimable = q.source.Telemetry.Failures.Due(time.Now())

@@ -114,6 +114,7 @@ func Conditions() []Condition {
 		{"late", SeverityWarning, workIsLate},
 		{"not-moving", SeverityStopped, notMoving},
 		{"falling-behind", SeverityWarning, fallingBehind},
+		{"expired-calls", SeverityWarning, callsExpire},
 		{"shared-id", SeverityWarning, sharedIDs},
 		{"duplicates", SeverityWarning, onlyDuplicates},
 		{ConditionDeadLetters, SeverityWarning, deadLetters},

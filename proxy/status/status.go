@@ -92,7 +92,8 @@ type Queue struct {
 
 	LastRepeatAfterTakeover *time.Time `json:"last_repeat_after_takeover,omitempty"` // nil until a crash may have doubled work
 
-	DuplicateRun *duplicaterun.Report `json:"duplicate_run,omitempty"` // nil unless there was one recently
+	DuplicateRun    *duplicaterun.Report `json:"duplicate_run,omitempty"`     // nil unless there was one recently
+	LastExpiredCall *time.Time           `json:"last_expired_call,omitempty"` // nil until a call expires before its turn
 
 	Counts  map[string]uint64  `json:"counts"`                 // by Tally, since the start
 	Rates   map[string]float64 `json:"rates"`                  // by Tally, per second over the last minute

@@ -44,6 +44,7 @@ type queueMetrics struct {
 	unrecorded  *counter
 	lateClaims  *counter
 	givenUp     *counter
+	expired     *counter
 	takeovers   *counter
 	endToEnd    *histogram
 }
@@ -77,6 +78,7 @@ func newQueueMetrics(r *Registry, queue string, longWork bool) *queueMetrics {
 		missingID:  r.newCounter("missing_id_total", "Deliveries in which DEDUP_ID_FROM found no ID.", labels),
 		unrecorded: r.newCounter("unrecorded_total", "Successes that were acknowledged before they could be recorded.", labels),
 		givenUp:    r.newCounter("copies_given_up_total", "Begun messages that may have expired without a copy.", labels),
+		expired:    r.newCounter("expired_calls_total", "Calls that were requeued unsent, after their expiration.", labels),
 		takeovers:  r.newCounter("takeovers_total", "Unknown outcomes of claims that expired, as after a crash.", labels),
 		endToEnd:   r.newHistogram("end_to_end_seconds", "Time from a delivery's arrival to its recorded success.", labels),
 	}

@@ -44,6 +44,7 @@ type Telemetry struct {
 	nextAttempt   func(due time.Time) time.Time
 	retryLog      logthrottle.Throttle
 	lostRecordLog logthrottle.Throttle
+	lastExpired   atomic.Pointer[time.Time]
 	expiredLog    logthrottle.Throttle
 	missingIDs    missingIDs
 	sharedIDs     sharedIDs
@@ -274,20 +275,6 @@ func (t *Telemetry) RecordLost(m *message.Message) {
 		"id", m.LogID(),
 		"hint", "if the queue has moved to another vhost or name, set DEDUP_CONSUMER to the old {vhost}/{queue}, "+
 			"and keep the store and DEDUP_PREFIX: see docs/4-options/moving.md. Otherwise the store has lost the record")
-}
-
-// CallExpired logs that a call is not sent, because it has expired. It logs at most one line in ten seconds.
-func (t *Telemetry) CallExpired(m *message.Message) {
-	suppressed, mayLog := t.expiredLog.Admit()
-	if !mayLog {
-		return
-	}
-
-	t.log.Warn("a call waited for longer than its expiration: requeueing it for the broker to expire",
-		"id", m.LogID(),
-		"expiration", m.Expiration,
-		"others_since_last_line", suppressed,
-		"hint", "if calls arrive faster than the service answers, raise FORWARD_CONCURRENCY or add replicas")
 }
 
 // Retrying logs that an attempt will be repeated after delay. It logs at most one line in ten seconds.

@@ -37,7 +37,7 @@ func TestACallThatExpiresInThePrefetchIsNotSent(t *testing.T) {
 	} {
 		world.RunCase(t, name, oneAtATime, func(_ *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Reply{Delay: 10 * time.Second}))
-			w.Start("first", strings.Fields(c.settings)...)
+			r := w.Start("first", strings.Fields(c.settings)...)
 			time.Sleep(time.Minute)
 
 			publishThenWait(w, time.Second, "slow-1", "slow-2")
@@ -48,6 +48,8 @@ func TestACallThatExpiresInThePrefetchIsNotSent(t *testing.T) {
 			w.Want("expired messages", len(w.Broker.Drops()), 1-c.requests)
 			w.Want("has a record", w.Record("call").State != 0, c.requests > 0)
 			w.WantLogged(1-c.requests, callExpired)
+			r.WantMetric("rabbitonce_expired_calls_total", float64(1-c.requests))
+			w.Want("has a notice", strings.Contains(r.Command("inspect", world.Queue).Stdout, "before their turn"), c.requests == 0)
 			w.WantQueue(world.Queue, 0, 0)
 		})
 	}

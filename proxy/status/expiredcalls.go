@@ -1,0 +1,19 @@
+package status
+
+import "time"
+
+// callsExpire returns a notice for a while after a call was left unsent because of its expiration.
+func callsExpire(s Snapshot) *Notice {
+	const shownFor = 15 * time.Minute
+
+	if s.LastExpiredCall == nil || time.Since(*s.LastExpiredCall) > shownFor {
+		return nil
+	}
+
+	return &Notice{
+		What:      "calls have expired before their turn",
+		Meanwhile: "A message with reply_to that waits for longer than its expiration is not sent, and its caller gets no reply.",
+		Remedy:    "If calls arrive faster than the service answers, raise FORWARD_CONCURRENCY or add replicas.",
+		Said:      "the last at " + Clock(*s.LastExpiredCall),
+	}
+}
