@@ -65,8 +65,8 @@ type cleaningBackend interface {
 
 // scanningBackend is an optional interface for a backend that can list its keys.
 type scanningBackend interface {
-	// scan calls visit with pages of the keys that begin with keyStart, as [Store.ScanKeys] describes.
-	scan(ctx context.Context, keyStart string, visit func(keys []string) error) error
+	// scan calls visit with pages of the keys that begin with keyStart, as [Store.Scan] describes.
+	scan(ctx context.Context, keyStart string, visit func([]scannedKey) error) error
 }
 
 // The backends that implement the optional interfaces.

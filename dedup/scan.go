@@ -3,7 +3,6 @@ package dedup
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"rabbitonce/dedup/id"
@@ -15,23 +14,34 @@ const scanPageSize = 1000
 // ErrCannotScan means that a store cannot list its keys. A table holds only their hashes.
 var ErrCannotScan = errors.New("this kind of store cannot list its records")
 
-// ScanKeys calls visit with the keys of one consumer's records, a page at a time, until visit fails. The calls do not
-// overlap, and may use the store. A key can appear twice, and one that is created meanwhile can be missing.
+// Scan calls visit with one consumer's records, a page at a time, until visit fails. The calls do not overlap, and may use
+// the store. A record can appear twice, and one that is created meanwhile can be missing. Scan does not set Sighting.Left.
 // The Redis user needs +scan.
-func (s *Store) ScanKeys(ctx context.Context, prefix, consumer string, visit func(keys []string) error) error {
+func (s *Store) Scan(ctx context.Context, prefix, consumer string, visit func([]Sighting) error) error {
 	scanner, ok := s.backend.(scanningBackend)
 	if !ok {
 		return ErrCannotScan
 	}
 
-	isOtherKey := func(key string) bool {
-		_, isRecord := id.InKey(key, prefix, consumer)
-		return !isRecord
-	}
+	return scanner.scan(ctx, id.ConsumerBase(prefix, consumer), func(page []scannedKey) error {
+		records := make([]Sighting, 0, len(page))
+		for _, scanned := range page {
+			_, isOwn := id.InKey(scanned.key, prefix, consumer)
+			rec, err := scanned.raw.parse()
+			if !isOwn || err != nil || rec == nil { // an error means another program's data
+				continue
+			}
 
-	return scanner.scan(ctx, id.ConsumerBase(prefix, consumer), func(keys []string) error {
-		return visit(slices.DeleteFunc(keys, isOtherKey))
+			records = append(records, reply{now: scanned.raw.now, record: rec}.sighting(scanned.key))
+		}
+		return visit(records)
 	})
+}
+
+// scannedKey is a key with its value.
+type scannedKey struct {
+	key string
+	raw rawRecord
 }
 
 // Now reads the store's clock. Of a cluster's clocks it returns the slowest, so no later success has an earlier time.

@@ -9,7 +9,7 @@ import (
 	"rabbitonce/dedup/id"
 )
 
-func TestScanKeysListsOnlyOneConsumersRecords(t *testing.T) {
+func TestScanListsOnlyOneConsumersRecords(t *testing.T) {
 	eachStore(t, func(b *bench) {
 		const consumer = `[a]*\?:`
 		prefix := NewDeadID()
@@ -29,10 +29,14 @@ func TestScanKeysListsOnlyOneConsumersRecords(t *testing.T) {
 			b.succeed(204)
 		}
 
+		b.key = id.Key(prefix, consumer, id.ID{Value: "foreign"})
+		b.succeed(204)
+		b.put(b.key, "no record")
+
 		got := map[string]bool{}
-		err := b.store.ScanKeys(b.Context(), prefix, consumer, func(keys []string) error {
-			for _, key := range keys {
-				got[key] = true
+		err := b.store.Scan(b.Context(), prefix, consumer, func(records []Sighting) error {
+			for _, record := range records {
+				got[record.Key] = record.Record.State == StateDone
 			}
 			return nil
 		})

@@ -48,8 +48,9 @@ type pass struct {
 
 func (p *pass) run(ctx context.Context) error {
 	if p.IDs == nil {
-		return p.Store.ScanKeys(ctx, p.Queue.Prefix, p.Queue.Consumer, func(keys []string) error {
-			return p.handleKeys(ctx, keys)
+		return p.Store.Scan(ctx, p.Queue.Prefix, p.Queue.Consumer, func(records []dedup.Sighting) error {
+			p.result.Read += len(records)
+			return p.forget(ctx, p.choose(records))
 		})
 	}
 
@@ -71,17 +72,6 @@ func (p *pass) run(ctx context.Context) error {
 	}
 
 	return p.handleIDs(ctx, page)
-}
-
-// handleKeys handles one page of a scan.
-func (p *pass) handleKeys(ctx context.Context, keys []string) error {
-	records, err := p.read(ctx, keys)
-	if err != nil {
-		return err
-	}
-
-	p.result.Read += len(keys)
-	return p.forget(ctx, p.choose(records))
 }
 
 // handleIDs handles one page of a list.
@@ -137,7 +127,7 @@ func (p *pass) read(ctx context.Context, keys []string) ([]dedup.Sighting, error
 			return nil, err
 		}
 	}
-	return records, context.Cause(ctx)
+	return records, nil
 }
 
 // choose returns the successes within the range, and counts the other records.
@@ -169,5 +159,5 @@ func (p *pass) forget(ctx context.Context, selected []dedup.Sighting) error {
 	}
 
 	p.progress(p.result)
-	return nil
+	return context.Cause(ctx)
 }
