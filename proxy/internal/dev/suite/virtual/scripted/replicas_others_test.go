@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
 	"rabbitonce/proxy/internal/replicas"
@@ -52,8 +53,8 @@ func TestOtherConsumersAreNamedInTimeToStopThemDuringTheWait(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		w.Publish("a", "b")
 
-		followRemedy := func(line string) {
-			if strings.HasSuffix(line, "rabbitonce pause orders --wait") {
+		followRemedy := func(line remedy.Text) {
+			if strings.HasSuffix(line.String(), "rabbitonce pause orders --wait") {
 				w.WantDuration("the time of the warning", w.Elapsed(), "5s..10s")
 				stranger.WantAdmin(pauseAndWait, http.StatusOK)
 			}
