@@ -49,7 +49,8 @@ func (h *health) note(result Result) {
 }
 
 func (h *health) isFailingLocked() bool {
-	if h.sentSince {
+	isMishap := h.last == noAnswer || h.last == unconfirmed // says nothing about the next reply
+	if h.sentSince || isMishap {
 		return time.Since(h.lastAt) < minShownFor
 	}
 	return time.Since(h.lastAt) < maxShownFor

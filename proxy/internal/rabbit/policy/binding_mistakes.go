@@ -71,9 +71,18 @@ func (g *Guard) BindingMistakes() []string {
 	return g.bindingMistakes
 }
 
+// learnFailedReading ends the wait for the exchanges' types.
+func (g *Guard) learnFailedReading() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	g.readingFailed = true
+	g.judgeBindingsLocked()
+}
+
 // judgeBindingsLocked updates the BindingMistakes, and logs the new ones.
 func (g *Guard) judgeBindingsLocked() {
-	if g.broker.HasAPI && g.reading == nil { // the first reading may show that the exchange ignores keys
+	if g.broker.HasAPI && g.reading == nil && !g.readingFailed { // the first reading may show that the exchange ignores keys
 		return
 	}
 

@@ -32,6 +32,7 @@ type Guard struct {
 	changed chan struct{} // closed and replaced with each verdict
 
 	bindingMistakes []string // guarded by mu; replaced, never changed
+	readingFailed   bool     // guarded by mu; at least once
 }
 
 // NewGuard returns a guard that is not connected to a Reader, so policies are unchecked.

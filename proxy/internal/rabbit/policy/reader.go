@@ -173,6 +173,9 @@ func (r *Reader) updateGuards(ctx context.Context, cached *Reading) (*Reading, e
 	cfg := r.currentConfig()
 	reading, err := read(ctx, cfg, cfg.Queues, cached)
 	if err != nil {
+		for _, guard := range r.guards {
+			guard.learnFailedReading()
+		}
 		return nil, err
 	}
 

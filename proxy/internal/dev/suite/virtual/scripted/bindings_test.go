@@ -235,3 +235,14 @@ func TestResumingDeclaresAndBindsADeletedQueue(t *testing.T) {
 		wantBound(w)
 	})
 }
+
+func TestAWrongBindingIsShownAlthoughTheManagementAPIIsDown(t *testing.T) {
+	world.Run(t, world.Options{Environ: []string{"RABBITMQ_BIND=shop/orders*", withAPI}}, func(_ *testing.T, w *world.World) {
+		declareExchanges(w)
+		w.Net.Refuse(world.ManagementAddress, true)
+		r := w.Start("first")
+		time.Sleep(10 * time.Second)
+
+		w.WantText("the page", clusterNotices(r), "seems to match no message")
+	})
+}

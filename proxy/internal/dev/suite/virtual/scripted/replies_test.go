@@ -304,6 +304,9 @@ func TestASuccessThatALookupFindsHasNoReply(t *testing.T) {
 		w.WantRecord("a", dedup.StateDone)
 		w.WantQueue(replyQueue, 0, 0)
 		wantReplies(r, "no-answer", 1)
+
+		time.Sleep(5 * time.Minute)
+		w.Want("notices afterwards", clusterNotices(r), "")
 	})
 }
 
