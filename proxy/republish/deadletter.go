@@ -43,6 +43,8 @@ func ReadDeadLetter(d *broker.Delivery, identify func(id.Envelope) string) DeadL
 	_, dead.LeftOut = d.Headers[HeaderPrefix+"left-out"]
 
 	death := latestDeath(d.Headers)
+	firstkey.DropInheritedHeadersOfDead(d.Headers, death)
+
 	_, hasOwnHeaders := d.Headers[HeaderPrefix+"queue"].(string)
 	_, hasDeath := death["queue"].(string)
 	if hasOwnHeaders {

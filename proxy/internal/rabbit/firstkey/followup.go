@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"rabbitonce/proxy/broker"
 )
@@ -19,12 +20,43 @@ const (
 //
 // The dead-id stays: it can reopen only the record that it was made for.
 func DropInheritedHeaders(queue string, d *broker.Delivery) {
-	if !isFollowUp(queue, d) {
+	if isFollowUp(queue, d) {
+		dropOrigin(d.Headers)
+		delete(d.Headers, "x-death")
+	}
+}
+
+// DropInheritedHeadersOfDead does the same for a follow-up that the broker has dead-lettered. death is the latest entry of its
+// x-death, or nil.
+func DropInheritedHeadersOfDead(headers, death broker.Table) {
+	keys, _ := death["routing-keys"].([]any)
+	if len(keys) == 0 {
 		return
 	}
 
-	origin := []string{Header, "x-death", deadLetterPrefix + "queue", deadLetterPrefix + "exchange", deadLetterPrefix + "routing-key"}
-	maps.DeleteFunc(d.Headers, func(name string, _ any) bool {
+	// In a dead letter of our own, x-death is older than our headers.
+	diedAt, _ := death["time"].(time.Time)
+	copiedAt, err := time.Parse(time.RFC3339Nano, text(headers[deadLetterPrefix+"dead-at"]))
+	if err == nil && !diedAt.After(copiedAt) {
+		return
+	}
+
+	queue := text(death["queue"])
+	deaths, _ := headers["x-death"].([]any)
+	arrived := broker.Delivery{Exchange: text(death["exchange"]), RoutingKey: text(keys[0]), Headers: maps.Clone(headers)}
+	arrived.Headers["x-death"] = slices.DeleteFunc(slices.Clone(deaths), func(entry any) bool {
+		other, _ := entry.(broker.Table)
+		return text(other["queue"]) == queue && text(other["reason"]) == text(death["reason"])
+	})
+
+	if isFollowUp(queue, &arrived) {
+		dropOrigin(headers)
+	}
+}
+
+func dropOrigin(headers broker.Table) {
+	origin := []string{Header, deadLetterPrefix + "queue", deadLetterPrefix + "exchange", deadLetterPrefix + "routing-key"}
+	maps.DeleteFunc(headers, func(name string, _ any) bool {
 		return slices.Contains(origin, name) || strings.HasPrefix(name, parkedPrefix)
 	})
 }

@@ -77,16 +77,26 @@ func Extend(cfg *dedup.QueueConfig, messageID id.ID, places ...string) string {
 		extended = source + "+" + strings.Join(added, "+")
 	}
 
-	fallback := source
-	if slices.Contains(added, id.PlaceRoutingKey) {
-		fallback = id.PlaceRoutingKey + "+" + source
-	}
-	replacement := slices.Compact([]string{extended, fallback})
-
 	sources := strings.Split(cfg.IDFrom.String(), ",")
 	index := slices.Index(sources, source)
 	if index < 0 { // DEDUP_ON_MISSING_ID=hash has made the ID
-		return strings.Join(slices.Concat(sources, replacement), ",")
+		index = len(sources)
+		sources = append(sources, source)
 	}
-	return strings.Join(slices.Replace(sources, index, index+1, replacement...), ",")
+
+	if slices.Contains(added, id.PlaceRoutingKey) {
+		for i := index; i < len(sources); i++ {
+			sources[i] = withRoutingKey(sources[i])
+		}
+	}
+
+	sources = slices.Insert(sources, index, extended)
+	return strings.Join(slices.Compact(sources), ",")
+}
+
+func withRoutingKey(source string) string {
+	if slices.Contains(id.ParseSources(source).Places(), id.PlaceRoutingKey) {
+		return source
+	}
+	return id.PlaceRoutingKey + "+" + source
 }

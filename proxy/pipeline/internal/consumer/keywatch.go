@@ -3,7 +3,7 @@ package consumer
 import (
 	"log/slog"
 	"sync"
-	"sync/atomic"
+	"time"
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/base/logthrottle"
@@ -13,6 +13,9 @@ import (
 
 // maxReplacedRoutes limits the routes that a KeyWatch remembers, because keys can contain IDs.
 const maxReplacedRoutes = 100
+
+// warningTime is how long the warning of a KeyWatch stands at least.
+const warningTime = 15 * time.Minute
 
 const copiedHeadersHint = "a retry keeps its first key, but a new event then gets a wrong key, and can be skipped as a duplicate. " +
 	"Publish new events without the headers x-death and x-rabbitonce-* of their cause"
@@ -27,52 +30,70 @@ type KeyWatch struct {
 	Log      *slog.Logger
 	Warnings *warning.Board
 
-	replaced sync.Map // a set of routes
-	count    atomic.Int32
 	throttle logthrottle.Throttle
+
+	mu       sync.Mutex
+	replaced map[route]bool // false once a warning has covered the replacement
+	warnedAt time.Time      // zero unless the warning stands
 }
 
 // check looks at a restored delivery.
 func (w *KeyWatch) check(delivered route, d *broker.Delivery) {
-	if !firstkey.MayNameEvent(w.Queue, delivered.exchange, delivered.key) {
-		return
-	}
-
 	first, rerouted := firstkey.Of(d)
-	if first != delivered.key {
-		w.logReplacement(delivered, first, d.MessageId)
-		return
-	}
+	mayNameEvent := firstkey.MayNameEvent(w.Queue, delivered.exchange, delivered.key)
+	hasLoopedOrMoved := d.Headers[firstkey.Header] != nil
 
-	if w.count.Load() == 0 || rerouted {
-		return
-	}
-	if _, wasReplaced := w.replaced.Load(delivered); wasReplaced {
-		w.Warnings.Warn("new events seem to copy the headers of a retried message",
-			"delivered_key", delivered.key, "hint", copiedHeadersHint)
-	}
-}
+	switch {
+	case first == "": // the default exchange gives no key that could mislead
 
-// logReplacement logs the first replacement on each route, and some of the later ones.
-func (w *KeyWatch) logReplacement(delivered route, first, messageID string) {
-	// A message from the default exchange has no key that could mislead, and its loop may well use the queue's one binding.
-	isNewRoute := first != "" && w.remember(delivered)
+	case first == delivered.key:
+		if !rerouted {
+			w.checkFresh(delivered)
+		}
 
-	if suppressed, admitted := w.throttle.Admit(); admitted || isNewRoute {
-		w.Log.Info("a routing key was replaced by the first one in the message's headers",
-			"message_id", messageID, "delivered_key", delivered.key, "routing_key", first,
-			"hint", copiedHeadersHint, "suppressed", suppressed)
+	case mayNameEvent || hasLoopedOrMoved:
+		isNewRoute := mayNameEvent && w.remember(delivered)
+		if suppressed, admitted := w.throttle.Admit(); admitted || isNewRoute {
+			w.Log.Info("a routing key was replaced by the first one in the message's headers",
+				"message_id", d.MessageId, "delivered_key", delivered.key, "routing_key", first,
+				"hint", copiedHeadersHint, "suppressed", suppressed)
+		}
 	}
 }
 
+// remember notes a replacement, and reports whether it is the first on its route.
 func (w *KeyWatch) remember(delivered route) (added bool) {
-	if w.count.Load() >= maxReplacedRoutes {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	_, known := w.replaced[delivered]
+	if !known && len(w.replaced) >= maxReplacedRoutes {
 		return false
 	}
 
-	_, known := w.replaced.LoadOrStore(delivered, true)
-	if !known {
-		w.count.Add(1)
+	if w.replaced == nil {
+		w.replaced = map[route]bool{}
 	}
+	w.replaced[delivered] = true
 	return !known
+}
+
+// checkFresh warns if a key was replaced on the route of a fresh message, and ends a warning that has had no new cause.
+func (w *KeyWatch) checkFresh(delivered route) {
+	const copiesHeaders = "new events seem to copy the headers of a retried message"
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	switch {
+	case w.replaced[delivered]:
+		w.replaced[delivered] = false
+		w.warnedAt = time.Now()
+		w.Warnings.Warn(copiesHeaders, "delivered_key", delivered.key,
+			"hint", copiedHeadersHint+". If instead your retry loop returns messages under the key of an event, nothing is wrong")
+
+	case !w.warnedAt.IsZero() && time.Since(w.warnedAt) > warningTime:
+		w.warnedAt = time.Time{}
+		w.Warnings.Clear(copiesHeaders)
+	}
 }

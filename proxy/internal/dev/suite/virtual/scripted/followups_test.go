@@ -46,9 +46,29 @@ func TestAFollowUpWithCopiedHeadersKeepsItsKey(t *testing.T) {
 
 				s.wantBooks("order.paid A-1", "order.invoiced A-1")
 				s.WantFinished()
-				s.WantLogged(0, keyReplaced)
+				s.WantLogged(0, keyReplaced, "delivered_key=order.invoiced")
+				s.Want("a move is logged", len(s.Logged(keyReplaced)) > 0, queue == world.DeadLetterQueue)
 			})
 		}
+	}
+}
+
+func TestAFollowUpThatTheBrokerDeadLettersIsRedrivenAsItself(t *testing.T) {
+	for status, queue := range map[int]string{422: world.DeadLetterQueue, 500: world.Queue} {
+		runTopicShop(t, fmt.Sprint(status), []string{idFromEvent}, func(s *topicShop) {
+			s.Broker.Unbind("delay", "", "delay")
+			s.Declare("failed", nil)
+			s.Broker.Bind("delay", "", "failed")
+
+			followUp := s.takeFailedPayment(status, queue)
+			followUp.Expiration = "100"
+			s.send("order.invoiced", followUp)
+			s.WantQueue("failed", 1, 0)
+
+			s.Start("first")
+			s.run("", "dead-letters retry orders --all --from failed")
+			s.wantBooks("order.invoiced A-1")
+		})
 	}
 }
 
@@ -91,6 +111,10 @@ func TestADoubtfulReplacementOfTheKeyIsReported(t *testing.T) {
 		s.WantLogged(1, copiesHeaders, "level=WARN")
 		must.Contain(s.t, statusPageOf(r), copiesHeaders)
 		must.Contain(s.t, s.Command("check").Stdout, copiesHeaders)
+
+		time.Sleep(16 * time.Minute)
+		s.send("order.invoiced", orderEvent("A-4", ""))
+		must.Omit(s.t, statusPageOf(r), copiesHeaders)
 	})
 }
 
@@ -111,6 +135,10 @@ func TestTheSuggestedIDSkipsNoMovedEvent(t *testing.T) {
 		s.awaitDeadLetters()
 
 		s.WantFinished("conflict", "missing-id", "missing-id")
+	})
+
+	runTopicShop(t, "a later source", []string{idFromOrder + ",message-id"}, func(s *topicShop) {
+		s.Want("the suggestion", suggestion(s), "routing-key+json:/orderId,routing-key+message-id")
 	})
 
 	for _, fallback := range []string{idFromOrder + ",hash", "DEDUP_ON_MISSING_ID=hash"} {
