@@ -232,7 +232,7 @@ cluster: ## test on three nodes of the newest RabbitMQ, and print the waits; nee
 	@.ci/servers sid
 	$(ON_NEWEST_BROKER) go test -race -count=1 -timeout 90m -tags cluster -v $(CHOSEN) $(SUITE)/servers/cluster
 
-kube: ## build Kubernetes and test on it; needs root (TEST=regexp)
+kube: ## start Kubernetes and test on it; needs root (TEST=regexp)
 	@.ci/install
 	go test -race -tags kube -c -o .cache/bin/kube.test $(SUITE)/release/kube
 	@.ci/kube .cache/bin/kube.test '$(TEST)'

@@ -58,7 +58,13 @@ stringData:
 // chart is what Helm makes of values, later ones laid over earlier ones.
 func chart(t *testing.T, namespace string, values ...string) string {
 	t.Helper()
-	args := []string{"template", "orders", testkit.RepositoryPath("charts/rabbitonce"), "--namespace", namespace, "--kube-version", "1.37.0"}
+	return helm(t, []string{"template", "--kube-version", "1.37.0"}, namespace, values...)
+}
+
+// helm runs a command of Helm for the release orders, and returns its output.
+func helm(t *testing.T, command []string, namespace string, values ...string) string {
+	t.Helper()
+	args := slices.Concat(command, []string{"orders", testkit.RepositoryPath("charts/rabbitonce"), "--namespace", namespace})
 	for i, document := range values {
 		file := filepath.Join(t.TempDir(), fmt.Sprintf("values-%d.yaml", i))
 		must.Succeed(t, os.WriteFile(file, []byte(document), 0o600))
@@ -67,6 +73,15 @@ func chart(t *testing.T, namespace string, values ...string) string {
 	text, err := run(t.Context(), "", os.Getenv("HELM"), args...)
 	must.Succeed(t, err)
 	return text
+}
+
+// readManifest reads a file, and gives an admission policy in it the API version that this cluster serves.
+func readManifest(t *testing.T, file string) string {
+	t.Helper()
+	manifest, err := os.ReadFile(file)
+	must.Succeed(t, err)
+
+	return strings.ReplaceAll(string(manifest), "admissionregistration.k8s.io/v1\n", os.Getenv("POLICY_API")+"\n")
 }
 
 // The parts of a pod that the tests look at.

@@ -33,7 +33,8 @@ func TestServerTakesEverythingRendered(t *testing.T) {
 	}
 	for _, file := range append(files, testkit.RepositoryPath("docs/examples/deployment.yaml")) {
 		for _, way := range []string{"--server-side=false", "--server-side=true"} { // Helm 3 and kubectl; Helm 4
-			output, err := run(ctx, "", "kubectl", "apply", way, "--dry-run=server", "--validate=strict", "--namespace", "shop", "-f", file)
+			output, err := run(ctx, readManifest(t, file),
+				"kubectl", "apply", way, "--dry-run=server", "--validate=strict", "--namespace", "shop", "-f", "-")
 			if err != nil || !strings.Contains(output, "server dry run") && !strings.Contains(output, "serverside-applied") {
 				t.Errorf("%s, %s: %v%s", file, way, err, output)
 			}
