@@ -42,9 +42,9 @@ spec:
       expression: >-
         "rabbitonce/config" in variables.given ? variables.given["rabbitonce/config"]
         : "config" in variables.defaults ? variables.defaults["config"] : ""
-    # A container with a lifecycle of its own keeps it.
+    # A container with a preStop hook of its own keeps it.
     - name: drains
-      expression: '!has(object.spec.containers[0].lifecycle)'
+      expression: 'object.spec.containers.exists(c, !has(c.lifecycle) || !has(c.lifecycle.preStop))'
   # JSON patches, because an ApplyConfiguration refuses envFrom.
   # The default for SHUTDOWN_GRACE would override the ConfigMap. RABBITONCE_SHUTDOWN_GRACE overrides both, and stays unset without the key.
   mutations:
@@ -82,13 +82,16 @@ spec:
               capabilities: Object.spec.initContainers.securityContext.capabilities{drop: ["ALL"]},
               seccompProfile: Object.spec.initContainers.securityContext.seccompProfile{type: "RuntimeDefault"}}
           }}]
-    # The first container waits before its SIGTERM until no request is in flight.
+    # Each container waits before its SIGTERM until no request is in flight.
     - patchType: JSONPatch
       jsonPatch:
         expression: |
-          has(object.spec.containers[0].lifecycle) ? [] : [JSONPatch{op: "add", path: "/spec/containers/0/lifecycle",
-            value: Object.spec.containers.lifecycle{preStop: Object.spec.containers.lifecycle.preStop{
-              httpGet: Object.spec.containers.lifecycle.preStop.httpGet{path: "/drain", port: 8085}}}}]
+          object.spec.containers.transformList(i, c, !has(c.lifecycle),
+            JSONPatch{op: "add", path: "/spec/containers/" + string(i) + "/lifecycle", value: Object.spec.containers.lifecycle{}}) +
+          object.spec.containers.transformList(i, c, !has(c.lifecycle) || !has(c.lifecycle.preStop),
+            JSONPatch{op: "add", path: "/spec/containers/" + string(i) + "/lifecycle/preStop",
+              value: Object.spec.containers.lifecycle.preStop{
+                httpGet: Object.spec.containers.lifecycle.preStop.httpGet{path: "/drain", port: 8085}}})
     # SHUTDOWN_GRACE + the service's own stop (10 s) + 5 s.
     - patchType: JSONPatch
       jsonPatch:

@@ -46,7 +46,7 @@ forwardBatch: 0
 # -- The reply queues that may get the service's answer as a [reply](../../docs/2-adopt/replies.md) (`REPLY_TO`), such as `amq.*`. Set `forwardStatusDone` to `201,204` with it. Empty: no replies.
 replyTo: []
 
-# Variables from existing Secrets of the namespace; their text is never in the Deployment. Any secret setting may be added, such as `RABBITMQ_PASSWORD: {name: broker, key: password}`.
+# Variables from existing Secrets of the namespace; their text is never in the Deployment. Any secret setting may be added, such as `RABBITMQ_PASSWORD: {name: broker, key: password}`. The default key is the setting's name.
 secrets:
   RABBITMQ_URL:
     # -- Required: name of the Secret, unless `envFrom` or `env.RABBITMQ_URL_FILE` provides the URL.

@@ -3,7 +3,7 @@
 # -- The sidecar. Its values and their defaults are those of the [library chart](../rabbitonce-library/README.md).
 rabbitonce: {}
 
-# -- Pods, each with one service container and one sidecar. Replicas share the queues and the claims. Not used with `keda`.
+# -- Pods, each with one service container and one sidecar. Replicas share the queues and the claims. `null` leaves the number to [an autoscaler or `kubectl scale`](../../docs/3-run/kubernetes.md#scaling). Not used with `keda`.
 replicas: 2
 
 # The service: any image that answers a POST. It knows nothing of RabbitMQ.
@@ -50,10 +50,13 @@ workload:
   # -- Further fields of the Deployment's, the Job's or the CronJob's spec, such as `strategy` or `schedule`.
   spec: {}
 
+# -- More containers of the service, as in a pod, such as php-fpm behind nginx. Each gets [the hook](../../docs/3-run/kubernetes.md#when-a-pod-stops), unless it has its own `preStop`.
+extraContainers: []
+
 # -- Containers that run before the sidecar starts, such as migrations, or other native sidecars.
 initContainers: []
 
-# -- Volumes of the pod, for both containers' volumeMounts.
+# -- Volumes of the pod, for all containers' volumeMounts.
 volumes: []
 
 # -- As in a pod.

@@ -56,6 +56,10 @@ The sidecar's env list. All sources meet in one map, so no name comes twice: a s
 {{- $_ := set $env "FORWARD_BATCH" . -}}
 {{- end -}}
 {{- with $sidecar.replyTo -}}
+{{- $mayBeOverridden := or $sidecar.envFrom (regexMatch "_(FORWARD_STATUS_DONE|REPLY_TO)" (keys $sidecar.env | join " ")) -}}
+{{- if and $sidecar.queues (regexMatch "^20[45]( *[,-] *20[45])*$" (toString $sidecar.forwardStatusDone)) (not $mayBeOverridden) -}}
+{{- fail "rabbitonce.replyTo needs an answer with a body: set rabbitonce.forwardStatusDone to \"201,204\", and answer callers with 201" -}}
+{{- end -}}
 {{- $_ := set $env "REPLY_TO" (join "," .) -}}
 {{- end -}}
 {{- with $sidecar.publishTo -}}
@@ -94,7 +98,7 @@ The sidecar's env list. All sources meet in one map, so no name comes twice: a s
 {{- if and $secret.name (eq $sidecar.secretsAs "files") -}}
 {{- $_ := set $env (printf "%s_FILE" $name) (printf "/etc/rabbitonce/secrets/%s" $name) -}}
 {{- else if $secret.name -}}
-{{- $_ := set $env $name (dict "secretKeyRef" (dict "name" $secret.name "key" $secret.key)) -}}
+{{- $_ := set $env $name (dict "secretKeyRef" (dict "name" $secret.name "key" (default $name $secret.key))) -}}
 {{- else if not (include "rabbitonce.secretSpared" (dict "name" $name "sidecar" $sidecar)) -}}
 {{- fail (printf "rabbitonce.secrets.%s.name is empty: name an existing Secret, or bring the variable by rabbitonce.envFrom or by rabbitonce.env.%s_FILE" $name $name) -}}
 {{- end -}}

@@ -16,7 +16,7 @@
       {{- if $secret.name }}
       - secret:
           name: {{ $secret.name }}
-          items: [{key: {{ $secret.key | quote }}, path: {{ $name }}}]
+          items: [{key: {{ default $name $secret.key | quote }}, path: {{ $name }}}]
       {{- end }}
       {{- end }}
 {{- end }}

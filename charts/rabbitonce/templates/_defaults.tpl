@@ -17,6 +17,7 @@ service:
   lifecycle: {}
   securityContext: {}
 workload: {kind: Deployment, spec: {}}
+extraContainers: []
 initContainers: []
 volumes: []
 imagePullSecrets: []

@@ -2,9 +2,16 @@
 {{- define "rabbitonce.pod" -}}
 {{- $values := .root.Values -}}
 {{- $service := $values.service -}}
-{{- /* Without a service in the pod, or with a hook of its own, nobody asks for a drain. */ -}}
+{{- if and $values.extraContainers (not $service.enabled) -}}
+{{- fail "extraContainers needs service.enabled: describe the first container under service" -}}
+{{- end -}}
+{{- /* Without a service in the pod, or if each container has a hook of its own, nobody asks for a drain. */ -}}
+{{- $hooked := false -}}
+{{- range prepend $values.extraContainers $service -}}
+{{- $hooked = or $hooked (not (get (default dict .lifecycle) "preStop")) -}}
+{{- end -}}
 {{- $sidecar := deepCopy $values.rabbitonce -}}
-{{- if or (not $service.enabled) (hasKey $service.lifecycle "preStop") -}}
+{{- if not (and $service.enabled $hooked) -}}
 {{- $_ := set $sidecar "drain" false -}}
 {{- end -}}
 {{- /* The sidecar would inherit root from the pod, and runAsNonRoot would keep it from starting. */ -}}
@@ -52,7 +59,7 @@ spec:
       {{- with $service.env }}
       env: {{- include "rabbitonce.envList" . | trim | nindent 8 }}
       {{- end }}
-      {{- with merge (deepCopy $service.lifecycle) (include "rabbitonce.lifecycle" $context | fromYaml | dig "lifecycle" dict) }}
+      {{- with include "rabbitonce.withHook" (dict "own" $service.lifecycle "context" $context) | fromYaml }}
       lifecycle: {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- range $field := list "command" "args" "ports" "envFrom" "startupProbe" "livenessProbe" "readinessProbe" "resources" "securityContext" "volumeMounts" }}
@@ -60,11 +67,27 @@ spec:
       {{ $field }}: {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- end }}
+    {{- range $values.extraContainers }}
+    - {{ omit . "lifecycle" | toYaml | nindent 6 | trim }}
+      {{- with include "rabbitonce.withHook" (dict "own" .lifecycle "context" $context) | fromYaml }}
+      lifecycle: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    {{- end }}
     {{- include "rabbitonce.containers" $context | nindent 4 }}
   {{- end }}
   {{- with concat $values.volumes (include "rabbitonce.volumes" $context | fromYamlArray) }}
   volumes: {{- toYaml . | nindent 4 }}
   {{- end }}
+{{- end -}}
+
+{{/* A container's lifecycle, with the hook unless it has a preStop. From a dict: own, context. */}}
+{{- define "rabbitonce.withHook" -}}
+{{- $lifecycle := deepCopy (default dict .own) -}}
+{{- $hook := include "rabbitonce.lifecycle" .context | fromYaml | dig "lifecycle" "preStop" dict -}}
+{{- with default $hook $lifecycle.preStop -}}
+{{- $_ := set $lifecycle "preStop" . -}}
+{{- end -}}
+{{- toYaml $lifecycle -}}
 {{- end -}}
 
 {{- define "rabbitonce.serviceImage" -}}

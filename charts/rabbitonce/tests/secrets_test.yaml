@@ -77,3 +77,19 @@ tests:
     asserts:
       - notContains: {path: "spec.template.spec.initContainers[0].env", content: {name: REDIS_URL}, any: true}
       - contains: {path: "spec.template.spec.initContainers[0].env", content: {name: DEDUP_URL, valueFrom: {secretKeyRef: {name: database, key: url}}}}
+
+  - it: take the setting's name as the key of a variable
+    values: [../ci/minimal-values.yaml]
+    set: {rabbitonce.secretsAs: env, rabbitonce.secrets.FORWARD_HEADERS: {name: token}}
+    asserts:
+      - contains:
+          path: spec.template.spec.initContainers[0].env
+          content: {name: FORWARD_HEADERS, valueFrom: {secretKeyRef: {name: token, key: FORWARD_HEADERS}}}
+
+  - it: take the setting's name as the key of a file
+    values: [../ci/minimal-values.yaml]
+    set: {rabbitonce.secretsAs: files, rabbitonce.secrets.FORWARD_HEADERS: {name: token}}
+    asserts:
+      - contains:
+          path: spec.template.spec.volumes[0].projected.sources
+          content: {secret: {name: token, items: [{key: FORWARD_HEADERS, path: FORWARD_HEADERS}]}}

@@ -14,3 +14,13 @@ tests:
   - it: follows the values without KEDA
     values: [../ci/minimal-values.yaml]
     asserts: [{equal: {path: spec.replicas, value: 2}}]
+
+  - it: keeps them without a number in the values
+    values: [../ci/minimal-values.yaml]
+    set: {replicas: null}
+    asserts: [{equal: {path: spec.replicas, value: 6}}]
+
+  - it: scales to zero on request
+    values: [../ci/minimal-values.yaml]
+    set: {replicas: 0}
+    asserts: [{equal: {path: spec.replicas, value: 0}}]

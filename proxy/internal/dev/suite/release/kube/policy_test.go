@@ -5,6 +5,7 @@ package kube
 import (
 	"encoding/json"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -46,6 +47,19 @@ func TestPolicyInjects(t *testing.T) {
 			"rabbitonce", func(p pod) bool {
 				return variables(p.Spec.InitContainers[0])["HEALTH_DRAIN"] == "false" && p.Spec.TerminationGracePeriodSeconds == 300 &&
 					fmt.Sprint(p.Spec.Containers[0].Lifecycle) == "map[preStop:map[sleep:map[seconds:3]]]"
+			},
+		},
+		{
+			"several", "rabbitonce/inject: 'true'", "",
+			"containers: [{name: a, image: i, lifecycle: {preStop: {sleep: {seconds: 3}}}, " + confined + "}, " +
+				"{name: b, image: i, lifecycle: {postStart: {sleep: {seconds: 1}}}, " + confined + "}, " +
+				"{name: c, image: i, " + confined + "}]",
+			"rabbitonce", func(p pod) bool {
+				const hook = "preStop:map[httpGet:map[path:/drain port:8085 scheme:HTTP]]"
+				return variables(p.Spec.InitContainers[0])["HEALTH_DRAIN"] == "true" &&
+					fmt.Sprint(p.Spec.Containers[0].Lifecycle) == "map[preStop:map[sleep:map[seconds:3]]]" &&
+					fmt.Sprint(p.Spec.Containers[1].Lifecycle) == "map[postStart:map[sleep:map[seconds:1]] "+hook+"]" &&
+					fmt.Sprint(p.Spec.Containers[2].Lifecycle) == "map["+hook+"]"
 			},
 		},
 		{
@@ -126,7 +140,9 @@ func policyStand(t *testing.T) *namespaceTest {
 	t.Helper()
 	s := newNamespaceTest(t, brief)
 	// It stays for later tests: with client-side fields on it, the dry run in TestServerTakesEverythingRendered would meet a conflict.
-	_, err := run(s.Ctx, "", "kubectl", "apply", "--server-side", "--kustomize", testkit.RepositoryPath("charts/policy"))
+	file := filepath.Join(t.TempDir(), "policy.yaml")
+	s.kubectl("kustomize", testkit.RepositoryPath("charts/policy"), "--output", file)
+	_, err := run(s.Ctx, readManifest(t, file), "kubectl", "apply", "--server-side", "-f", "-")
 	s.Must(err)
 	s.kubectl("create", "configmap", "rabbitonce", "--from-literal", "image=localhost/rabbitonce:dev",
 		"--from-literal", "queues="+s.name, "--from-literal", "path=/orders", "--from-literal", "secret=orders-messaging")

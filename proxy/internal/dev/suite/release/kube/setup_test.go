@@ -73,10 +73,16 @@ func newNamespaceTest(t *testing.T, behaviour testkit.Behaviour) *namespaceTest 
 // install applies the chart, with values of the test's own laid over the required ones, and waits until its pods are ready.
 func (s *namespaceTest) install(values string) {
 	s.Helper()
+	s.apply(chart(s.T, s.name, s.requiredValues(), values))
+}
+
+// requiredValues returns the values that connect the pods to this test.
+func (s *namespaceTest) requiredValues() string {
+	s.Helper()
 	way, err := startRelay(s.service.Addr)
 	s.Must(err)
 	s.Cleanup(func() { _ = way.Close() })
-	s.apply(chart(s.T, s.name, fmt.Sprintf(required, way.Addr, s.name), values))
+	return fmt.Sprintf(required, way.Addr, s.name)
 }
 
 func (s *namespaceTest) apply(manifest string) {
