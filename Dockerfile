@@ -15,6 +15,7 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /out/rabbitonce .
+RUN mkdir /out/bin && ln -s /rabbitonce /out/bin/rabbitonce
 
 FROM scratch
 ARG VERSION=dev
@@ -27,6 +28,8 @@ LABEL org.opencontainers.image.title="rabbitonce" \
 # Public certificate authorities, for amqps, rediss and https with certificates of no private CA.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /out/rabbitonce /rabbitonce
+# A link on the default PATH, so that a suggested command works after `kubectl exec POD --`.
+COPY --from=build /out/bin/ /usr/local/bin/
 # Numeric, because Kubernetes can check runAsNonRoot only against a number.
 USER 65532:65532
 # Probes, status and metrics (HEALTH_ADDR).

@@ -91,6 +91,8 @@ func ExecuteOn(
 		version: version,
 		stdout:  answer.EscapingWriter{To: stdout},
 		stderr:  answer.EscapingWriter{To: stderr},
+
+		rawStdout: stdout,
 	}
 
 	chosen, err := newParser(call).parse(args)

@@ -9,7 +9,6 @@ import (
 	"net"
 	"os"
 	"runtime/debug"
-	"strconv"
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
@@ -40,15 +39,16 @@ func consoleCommand() Command {
 		setup: func(flags *flag.FlagSet) action {
 			port := flags.Int("port", defaultConsolePort, "listen on this `port`; 0 takes a free one")
 			from := flags.String("from", "", fromUsage)
+			replace := flags.Bool("replace", false, "first end your console that has the port (Linux)")
 
-			return func(ctx context.Context, c *invocation) error { return runConsole(ctx, c, *port, *from) }
+			return func(ctx context.Context, c *invocation) error { return runConsole(ctx, c, *port, *from, *replace) }
 		},
 	}
 }
 
 // runConsole opens the store and a loopback listener, and serves the console on it. fromQueue (--from) names the
 // queue that holds the dead letters, or is "" for DEADLETTER_QUEUE.
-func runConsole(ctx context.Context, c *invocation, port int, fromQueue string) error {
+func runConsole(ctx context.Context, c *invocation, port int, fromQueue string, replace bool) error {
 	const maxPort = 65535
 	if port < 0 || port > maxPort {
 		return answer.Usagef("--port: %d is not a port: use 1 to 65535, or 0 for a free one", port)
@@ -62,7 +62,7 @@ func runConsole(ctx context.Context, c *invocation, port int, fromQueue string) 
 		Queues:        queues,
 		From:          fromQueue,
 		Process:       new(c.process()),
-		SaveOriginals: true,
+		SaveOriginals: canWriteHere(),
 		Log:           slog.New(slog.NewTextHandler(c.stderr, nil)),
 	}
 
@@ -74,10 +74,9 @@ func runConsole(ctx context.Context, c *invocation, port int, fromQueue string) 
 		defer func() { _ = options.Store.Close() }()
 	}
 
-	address := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	listener, err := console.Listen(ctx, port, replace)
 	if err != nil {
-		return fmt.Errorf("%w: choose another port with --port, or a free one with --port 0", err)
+		return err
 	}
 	return serveConsole(ctx, c, cfg, options, listener)
 }

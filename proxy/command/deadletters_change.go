@@ -267,7 +267,8 @@ func discardWithBackup(
 	backup, err := deadletters.CreateFile(path)
 	if err != nil {
 		return deadletters.Result{}, fmt.Errorf(
-			"nothing was discarded: %w. Choose another place with --backup FILE, or give --no-backup", err)
+			"nothing was discarded: %w. Choose another place with --backup FILE, or give --no-backup. "+
+				"To keep a copy then, first run: %s >backup.jsonl", err, c.commandFor("export"))
 	}
 
 	result, err := c.queue.Discard(ctx, names, backup, c.printProgress)

@@ -51,14 +51,21 @@ func (c *deadLetterCall) getenv(name string) string {
 	return ""
 }
 
+// commandsToEditAFile returns the commands that save a dead letter's body, and that send the changed file. If this
+// process cannot write files, the operator's shell does, as outside `kubectl exec -i`.
+func (c *deadLetterCall) commandsToEditAFile(name string) (save, send string) {
+	if canWriteHere() {
+		return c.commandFor("show", name, "--save-body", "body"), c.commandFor("edit", name, "--file", "body")
+	}
+	return c.commandFor("show", name, "--save-body", "-") + " >body", c.commandFor("edit", name, "--file", "-") + " <body"
+}
+
 // createDraft writes the body to a temporary file for the editor, and returns its path.
 func (c *deadLetterCall) createDraft(detail deadletters.Detail) (string, error) {
 	isBinary := detail.Body.Format == letter.FormatHex
 	if c.editor() == "" || isBinary {
-		return "", answer.Usagef(
-			"editing needs EDITOR and a body that is text. Or run %s, change that file, and run %s",
-			c.commandFor("show", detail.Name.String(), "--save-body", "body"),
-			c.commandFor("edit", detail.Name.String(), "--file", "body"))
+		save, send := c.commandsToEditAFile(detail.Name.String())
+		return "", answer.Usagef("editing needs EDITOR and a body that is text. Or run %s, change that file, and run %s", save, send)
 	}
 
 	draft, err := os.CreateTemp("", "rabbitonce-*."+detail.Body.Format)

@@ -138,3 +138,12 @@ func removeIfEmpty(path string) {
 		_ = os.Remove(path) // the next try reports a file that is left
 	}
 }
+
+// canWriteHere reports whether files can be created in the current folder. In most containers they cannot.
+func canWriteHere() bool {
+	probe, err := os.CreateTemp(".", ".rabbitonce-*")
+	if err != nil {
+		return false
+	}
+	return errors.Join(probe.Close(), os.Remove(probe.Name())) == nil
+}

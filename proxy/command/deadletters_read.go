@@ -170,7 +170,7 @@ func showAction() Command {
 		Long: "Takes a name, or options that select one dead letter. " +
 			"Indents JSON, unpacks gzip and deflate, and shows other bytes as hex.\nChanges nothing.",
 		setup: func(flags *flag.FlagSet) action {
-			bodyPath := flags.String("save-body", "", "also write the whole body, unpacked, to this new `FILE`")
+			bodyPath := flags.String("save-body", "", "also write the whole body, unpacked, to this new `FILE`; - prints only the body")
 
 			return withSelector(flags, func(ctx context.Context, c *deadLetterCall) error {
 				return showDeadLetter(ctx, c, *bodyPath)
@@ -180,12 +180,20 @@ func showAction() Command {
 }
 
 // showDeadLetter prints the selected dead letter. Unless bodyPath is "", it first saves the body in that new file.
+// With "-", it prints only the body.
 func showDeadLetter(ctx context.Context, c *deadLetterCall, bodyPath string) error {
+	if bodyPath == "-" && c.json {
+		return answer.Usagef("give either --save-body - or --json")
+	}
+
 	detail, err := c.selectOne(ctx)
 	if err != nil {
 		return err
 	}
 
+	if bodyPath == "-" {
+		return c.printBytes(detail.Body.Content)
+	}
 	if bodyPath != "" {
 		if err := writeNewFile(bodyPath, detail.Body.Content); err != nil {
 			return err

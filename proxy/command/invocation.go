@@ -35,6 +35,8 @@ type invocation struct {
 	screen  *terminal.Screen // nil unless a reader is at a terminal
 	written bool             // a result was printed
 
+	rawStdout io.Writer // stdout without the escaping of control characters
+
 	envFileErr      error    // why the packaged settings file could not be read
 	envFileMistakes []string // in the packaged settings file; they fail only the check command
 	envFileWarnings []string
@@ -47,6 +49,17 @@ func (c *invocation) Write(b []byte) (int, error) {
 }
 
 func (c *invocation) printf(format string, args ...any) { _, _ = fmt.Fprintf(c, format, args...) }
+
+// printBytes prints content unchanged, except to a terminal, which it must not control.
+func (c *invocation) printBytes(content []byte) error {
+	out := c.rawStdout
+	if terminal.Is(out) {
+		out = c
+	}
+
+	_, err := out.Write(content)
+	return err
+}
 
 // noText is the text of a result that is printed only with --json.
 const noText = ""

@@ -48,8 +48,6 @@ type Console struct {
 
 	process *adminclient.Process
 
-	saveOriginals bool
-
 	container *container   // nil without a memory limit
 	lastUsed  atomic.Int64 // when the last request came or task ran, in Unix nanoseconds
 }
@@ -60,17 +58,18 @@ type queue struct {
 	deadLetters *deadletters.Queue // nil if openErr is set
 	openErr     error              // why the dead letters cannot be located
 	envFile     string             // for the commands that pages show
+
+	saveOriginals bool
 }
 
 // New returns a console that has not connected to anything.
 func New(cfg *config.Config, options Options) *Console {
 	c := &Console{
-		cfg:           cfg,
-		access:        newAccess(),
-		store:         options.Store,
-		process:       options.Process,
-		saveOriginals: options.SaveOriginals,
-		container:     findContainer(os.DirFS(cgroupRoot)),
+		cfg:       cfg,
+		access:    newAccess(),
+		store:     options.Store,
+		process:   options.Process,
+		container: findContainer(os.DirFS(cgroupRoot)),
 	}
 
 	for _, settings := range options.Queues {
@@ -79,7 +78,9 @@ func New(cfg *config.Config, options Options) *Console {
 			Log:   options.Log,
 			Store: options.Store,
 		})
-		c.queues = append(c.queues, &queue{Queue: settings, deadLetters: deadLetters, openErr: err, envFile: cfg.EnvFile})
+		c.queues = append(c.queues, &queue{
+			Queue: settings, deadLetters: deadLetters, openErr: err, envFile: cfg.EnvFile, saveOriginals: options.SaveOriginals,
+		})
 	}
 
 	return c

@@ -82,6 +82,7 @@ func (p *deadLetterPage) editForm(lastAction *actionResult) g.Node {
 		g.If(p.editor.reformats, warningBox(reformatWarning)),
 		warningBox(p.returnWarning),
 		warningBox(rule.Caution),
+		g.If(!p.queue.saveOriginals, p.originalDownload()),
 		g.If(len(rule.Risks) > 0, risksCheckBox()),
 		buttonRow(
 			h.Button(h.Class("primary"), h.Aria("keyshortcuts", "Control+Enter"), g.Text("Send")),
@@ -93,6 +94,14 @@ func (p *deadLetterPage) editForm(lastAction *actionResult) g.Node {
 	return h.Details(h.ID("editor"), g.If(editFailed, g.Attr("open")),
 		h.Summary(h.Class("button"), g.Text(label)),
 		form,
+	)
+}
+
+// originalDownload offers the export that a console without a writable folder cannot save.
+func (p *deadLetterPage) originalDownload() g.Node {
+	return buttonRow(
+		button(p.url("/export"), "Save the original"),
+		h.Small(g.Text("This console cannot write a backup. To keep the original, download it before you send.")),
 	)
 }
 
@@ -150,7 +159,7 @@ func (c *Console) startEdit(w http.ResponseWriter, r *http.Request) error {
 	if r.PostForm.Has("body") { // otherwise only the ID changes
 		correction.Revise = func(body deadletters.Body) []byte { return editorFor(body).bodyFor(typed.text) }
 	}
-	if c.saveOriginals {
+	if q.saveOriginals {
 		correction.BackupPath = q.deadLetters.BackupName("edited")
 	}
 

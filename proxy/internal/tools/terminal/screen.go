@@ -39,7 +39,7 @@ func Open(stdout, stderr io.Writer, environ []string) *Screen {
 	if slices.ContainsFunc(environ, forbids) || runtime.GOOS == "windows" {
 		return nil
 	}
-	if !isTerminal(stdout) || !isTerminal(stderr) {
+	if !Is(stdout) || !Is(stderr) {
 		return nil
 	}
 
@@ -59,7 +59,8 @@ func Simulate(out io.Writer, columns int) *Screen {
 	return &Screen{out: out, columns: func() int { return columns }}
 }
 
-func isTerminal(stream io.Writer) bool {
+// Is reports whether stream is a terminal.
+func Is(stream io.Writer) bool {
 	file, isFile := stream.(*os.File)
 	return isFile && term.IsTerminal(int(file.Fd()))
 }
