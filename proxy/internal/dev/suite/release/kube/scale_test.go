@@ -3,6 +3,7 @@
 package kube
 
 import (
+	"os"
 	"testing"
 
 	"rabbitonce/proxy/internal/dev/kit/must"
@@ -32,6 +33,11 @@ func TestUpgradeKeepsAScaledNumber(t *testing.T) {
 			}
 			s.rolledOut()
 			s.pods(1)
+
+			rollback := []string{"rollback", "orders", "1", "--namespace", s.name, "--force-conflicts=" + serverSide}
+			_, err := run(s.Ctx, "", os.Getenv("HELM"), rollback...)
+			s.Must(err)
+			must.Equal(t, "replicas after a rollback", "2", number())
 		})
 	}
 }
