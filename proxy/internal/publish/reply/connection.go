@@ -61,7 +61,7 @@ func (c *connection) start(message *outbound.Message, finished func(*loss)) *los
 	}
 	if time.Now().Before(c.giveWayUntil) {
 		return lossf(unsent, "the broker's limit of connections is reached, and messages come first: "+
-			"raise max-connections; rabbitonce check says how many connections a replica needs")
+			"raise max-connections; `rabbitonce check` says how many connections a replica needs")
 	}
 
 	if c.current == nil {

@@ -1,8 +1,7 @@
 package reply
 
 import (
-	"fmt"
-
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/outbound"
 )
 
@@ -33,11 +32,11 @@ func (r Result) String() string { return string(r) }
 // loss describes a reply that the caller may not get.
 type loss struct {
 	result Result
-	detail string // cause and remedy, without payload
+	detail remedy.Text // cause and remedy, without payload
 }
 
-func lossf(result Result, format string, args ...any) *loss {
-	return &loss{result: result, detail: fmt.Sprintf(format, args...)}
+func lossf(result Result, format remedy.Text, args ...any) *loss {
+	return &loss{result: result, detail: remedy.Sprintf(format, args...)}
 }
 
 // lossOf translates the publisher's failure, which may be nil. It replaces the details that are about POST /publish.

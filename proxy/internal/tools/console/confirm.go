@@ -141,7 +141,7 @@ func (p *confirmPage) screen(*actionResult) screen {
 
 	content.title = withCount(p.action.confirmTitle, p.count) + "?"
 	content.body = g.Group{
-		heading(markQuestion, content.title, g.Text(p.action.effect)),
+		heading(markQuestion, content.title, g.Text(p.action.effect.WithEnvFile(p.queue.envFile).String())),
 		p.warnings(),
 		g.If(p.overview.Total > 0, groupList(p.overview, nil)), // nil: without links and buttons
 		p.form(),

@@ -10,6 +10,7 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/tools/deadletters"
 )
 
@@ -19,8 +20,8 @@ const (
 	maxEditorRows = 24
 )
 
-const reformatWarning = "an edit here also changes line breaks or escapes elsewhere in the body. " +
-	"The JSON values stay the same. To keep every other byte, use rabbitonce dead-letters edit"
+const reformatWarning remedy.Text = "an edit here also changes line breaks or escapes elsewhere in the body. " +
+	"The JSON values stay the same. To keep every other byte, use `rabbitonce dead-letters edit`"
 
 // draft is the editor's text of an edit that was not sent.
 type draft struct {
@@ -79,7 +80,7 @@ func (p *deadLetterPage) editForm(lastAction *actionResult) g.Node {
 
 	form := h.Form(h.Method("post"), h.Action(withQuery(p.url("/edit"), "id", p.detail.ID)),
 		g.If(p.editor.editable, bodyTextArea(text)),
-		g.If(p.editor.reformats, warningBox(reformatWarning)),
+		g.If(p.editor.reformats, warningBox(reformatWarning.WithEnvFile(p.queue.envFile).String())),
 		warningBox(p.returnWarning),
 		warningBox(rule.Caution),
 		g.If(!p.queue.saveOriginals, p.originalDownload()),

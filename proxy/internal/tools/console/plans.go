@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/base/format"
+	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/tools/deadletters"
 )
 
@@ -19,7 +20,7 @@ type bulkAction struct {
 	confirmTitle  string
 	progressTitle string
 	resultTitle   string
-	effect        string // what the operator should know before confirming
+	effect        remedy.Text // what the operator should know before confirming
 }
 
 var (
@@ -36,7 +37,7 @@ var (
 		progressTitle: "Discarding %s",
 		resultTitle:   "Discarded %s",
 		effect: "Their work is discarded: these messages will not be processed. " +
-			"Only an export can bring a discarded message back, with rabbitonce dead-letters import.",
+			"Only an export can bring a discarded message back, with `rabbitonce dead-letters import`.",
 	}
 	doneAction = bulkAction{
 		name:          "done",
