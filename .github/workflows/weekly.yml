@@ -25,4 +25,4 @@ jobs:
         with:
           fetch-depth: 0 # tests build earlier releases
           persist-credentials: false
-      - run: .ci/in-debian make ${{ matrix.target }} RABBITONCE_TOOLS_FROM=source # the newest Kubernetes and Helm
+      - run: .ci/in-debian make ${{ matrix.target }} TOOLS_FROM=source # the newest Kubernetes and Helm
