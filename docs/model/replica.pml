@@ -82,7 +82,11 @@ inline decide_granted() {
 #ifdef LOOKUP
   if
   :: MUST_ASK -> my.pc = looking
+#ifdef PAGES
+  :: !MUST_ASK && my.attempts > MAX_ATTEMPTS -> my.pc = reading_memo
+#else
   :: !MUST_ASK && my.attempts > MAX_ATTEMPTS -> must_die(0, 0)
+#endif
   :: else -> my.pc = about_to_post
   fi
 #else
@@ -225,6 +229,8 @@ inline hand_over() {
 #define PAGE_IS_EXEMPT true
 #elif defined(EXEMPTS_NONE)
 #define PAGE_IS_EXEMPT false
+#elif defined(PROVISIONAL)
+#define PAGE_IS_EXEMPT (my.unknowns > 1)
 #else
 #define PAGE_IS_EXEMPT (my.unknowns > 0)
 #endif

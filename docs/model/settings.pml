@@ -52,7 +52,7 @@
 #define REDRIVES 0 /* a dead letter is redriven, with its dead-id or by a tool that drops the headers */
 #endif
 
-/* PAGES=n: so many requests get a stranger's page. Only for FORWARD_ON_UNKNOWN=retry, and without LONG or REDRIVES. */
+/* PAGES=n: so many requests get a stranger's page. Only for FORWARD_ON_UNKNOWN=retry or a search, and without LONG or REDRIVES. */
 
 /*
  * LONG turns on long work. With it:
