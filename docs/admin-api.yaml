@@ -417,13 +417,7 @@ components:
         shared_ids: {$ref: '#/components/schemas/SharedIDs', description: "only once different messages had the same ID"}
         last_repeat_after_takeover: {type: string, format: date-time, description: "when a message was last sent again after a crash, without a lookup"}
         last_expired_call: {type: string, format: date-time, description: "only once a call has expired before its turn, see docs/5-reference/expiry.md"}
-        duplicate_run:
-          description: "only for 15 minutes after many duplicates in a row, see docs/3-run/replays.md"
-          type: object
-          required: [length, last]
-          properties:
-            length: {type: integer}
-            last: {type: string, format: date-time}
+        duplicate_run: {$ref: '#/components/schemas/DuplicateRun', description: "only for 15 minutes after many duplicates in a row, see docs/3-run/replays.md"}
         unlisted_2xx: {$ref: '#/components/schemas/Unlisted', description: "only for 15 minutes after such an answer"}
         slow_store: {$ref: '#/components/schemas/SlowStore', description: "only while the store limits the queue's speed"}
         goes_on_without_store: {type: boolean, description: "present if the queue continues while the store is down (DEDUP_ON_STORE_DOWN=forward, DEDUP_MODE=observe)"}
@@ -556,6 +550,12 @@ components:
         until: {type: string, format: date-time, description: "only for all-replicas with --for"}
         reason: {type: string, description: "only for all-replicas with --reason"}
         since: {type: string, format: date-time}
+    DuplicateRun:
+      type: object
+      required: [length, last]
+      properties:
+        length: {type: integer}
+        last: {type: string, format: date-time}
     SharedIDs:
       description: "Conflicts since the start, see docs/5-reference/message-ids.md#shared-ids"
       type: object

@@ -23,6 +23,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/processtest"
 	"rabbitonce/proxy/internal/request/backlog"
+	"rabbitonce/proxy/internal/request/duplicaterun"
 	"rabbitonce/proxy/internal/request/sharedid"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/internal/tools/retrynow"
@@ -62,13 +63,14 @@ func apiSchemas() map[string]reflect.Type {
 	return map[string]reflect.Type{
 		"Queues": reflect.TypeFor[QueuesAnswer](), "Queue": reflect.TypeFor[QueueAnswer](), "QueueStatus": reflect.TypeFor[statuspkg.Queue](),
 		"Part": reflect.TypeFor[statuspkg.Dependency](), "Pause": reflect.TypeFor[statuspkg.Pause](), "Brake": reflect.TypeFor[statuspkg.Brake](),
-		"Unlisted":  reflect.TypeFor[statuspkg.Unlisted](),
-		"SlowStore": reflect.TypeFor[statuspkg.SlowStore](),
-		"Symptoms":  reflect.TypeFor[symptom.Report](),
-		"Backlog":   reflect.TypeFor[backlog.Report](),
-		"SharedIDs": reflect.TypeFor[sharedid.Report](),
-		"WithoutID": reflect.TypeFor[statuspkg.WithoutID](),
-		"Advice":    reflect.TypeFor[advice.Advice](), "Place": reflect.TypeFor[advice.PlaceFacts](),
+		"Unlisted":     reflect.TypeFor[statuspkg.Unlisted](),
+		"SlowStore":    reflect.TypeFor[statuspkg.SlowStore](),
+		"Symptoms":     reflect.TypeFor[symptom.Report](),
+		"Backlog":      reflect.TypeFor[backlog.Report](),
+		"DuplicateRun": reflect.TypeFor[duplicaterun.Report](),
+		"SharedIDs":    reflect.TypeFor[sharedid.Report](),
+		"WithoutID":    reflect.TypeFor[statuspkg.WithoutID](),
+		"Advice":       reflect.TypeFor[advice.Advice](), "Place": reflect.TypeFor[advice.PlaceFacts](),
 		"Suspicion": reflect.TypeFor[forward.Suspicion](),
 		"Records":   reflect.TypeFor[RecordsAnswer](), "Record": reflect.TypeFor[inspect.RecordInfo](), "Forgotten": reflect.TypeFor[forgottenAnswer](),
 		"Batches": reflect.TypeFor[statuspkg.Batches](),
