@@ -98,9 +98,9 @@ func (c *queueCheck) checkDangers() (findings []finding) {
 		subject := c.subjectOf(danger.Queue)
 		processWouldRefuse := danger.Refused != 0
 		if processWouldRefuse {
-			findings = append(findings, subject.fail(danger.What, noRemedy).advise(danger.Remedy))
+			findings = append(findings, subject.fail(danger.What, noRemedy).advise(danger.Advice()))
 		} else {
-			findings = append(findings, subject.warn(danger.What, noRemedy).advise(danger.Remedy))
+			findings = append(findings, subject.warn(danger.What, noRemedy).advise(danger.Advice()))
 		}
 	}
 	return findings

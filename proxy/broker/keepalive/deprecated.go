@@ -61,7 +61,7 @@ func risksOf(verdict *policy.Verdict, keys ...string) []Risk {
 	var risks []Risk
 	for _, danger := range verdict.Dangers {
 		if slices.Contains(keys, danger.Key) {
-			risks = append(risks, Risk{What: danger.What, Remedy: danger.Remedy.String()})
+			risks = append(risks, Risk{What: danger.What, Remedy: danger.Remedy})
 		}
 	}
 	return risks

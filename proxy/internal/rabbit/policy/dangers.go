@@ -234,7 +234,7 @@ func (f *dangerFinder) warnOfDeclaration(key, howToDeclare, what string) {
 		Queue:  f.queue.Name,
 		Key:    key,
 		What:   what,
-		Remedy: f.adviseRedeclaring() + remedy.Prose(howToDeclare),
+		Remedy: f.adviseRedeclaring().String() + howToDeclare,
 	})
 }
 
@@ -287,7 +287,8 @@ func (f *dangerFinder) newDanger(cause setting, effect string, remedy remedy.Tex
 		Queue:  f.queue.Name,
 		Key:    cause.key,
 		What:   f.describeSetting(cause) + ": " + effect,
-		Remedy: remedy,
+		Remedy: remedy.String(),
+		advice: remedy,
 	}
 	if cause.policy != nil {
 		danger.Policy = cause.policy.Name
