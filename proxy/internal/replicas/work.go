@@ -99,7 +99,7 @@ func (m *Member) ReadPeers(ctx context.Context, counted int) (backlog.Peers, err
 
 	consumers := found.consumers(func(r row) bool { return !excluded[r.processID] })
 	peers.Unregistered = consumers.Unregistered(counted)
-	peers.Silent = consumers.Silent
+	peers.CutOff, peers.Lingering = m.silentConsumers(found)
 	return peers, nil
 }
 

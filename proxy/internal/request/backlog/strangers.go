@@ -20,7 +20,7 @@ type strangers struct {
 func (s *strangers) judge(peers Peers) {
 	count := peers.Unregistered
 	if s.reported == 0 {
-		count -= peers.Silent // the broker can take minutes to notice that a replica's host is gone
+		count -= peers.CutOff
 	}
 
 	if count <= 0 {
@@ -34,8 +34,8 @@ func (s *strangers) judge(peers Peers) {
 	if s.since.IsZero() {
 		s.since = s.seenAt
 	}
-	if time.Since(s.since) >= strangerAfter {
-		s.reported = count
+	if time.Since(s.since) >= strangerAfter && count > peers.Lingering {
+		s.reported = count - peers.Lingering
 	}
 }
 

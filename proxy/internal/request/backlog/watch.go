@@ -17,7 +17,8 @@ const longestGap = 2 * time.Minute
 // Peers are the consumers of a queue besides this replica.
 type Peers struct {
 	Unregistered int  // consumers that belong to no running replica
-	Silent       int  // consumers that the silent replicas last had
+	CutOff       int  // consumers of silent replicas that may be running without the store
+	Lingering    int  // consumers of replicas that died so recently that the broker may still count them
 	AnyUnpaused  bool // of the running replicas
 
 	Work        Work // of the running replicas

@@ -73,7 +73,7 @@ func TestReplicasAndCommandsAreNoOtherConsumers(t *testing.T) {
 		changing = next
 	}
 
-	// The kill comes last, because the row that it leaves would explain any one consumer.
+	// The kill comes last, because the row that it leaves would explain any one consumer for a while.
 	for range 8 {
 		replace((*fixture.Replica).Terminate)
 		d.Check(nil)

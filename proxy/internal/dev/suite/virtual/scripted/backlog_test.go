@@ -48,6 +48,61 @@ func TestALastingOtherConsumerIsReported(t *testing.T) {
 	}
 }
 
+func TestAKilledReplicaHidesNoOtherConsumer(t *testing.T) {
+	world.Run(t, world.Options{Environ: []string{world.SharedStore}}, func(t *testing.T, w *world.World) {
+		w.StartOtherConsumer(0, world.Hangs)
+		killed := w.Start("first")
+		time.Sleep(15 * time.Second)
+
+		killed.Kill()
+		r := killed.StartAgain()
+		time.Sleep(4 * time.Minute)
+
+		w.Want("other consumers", r.Status().Queues[0].Backlog.OtherConsumers, 1)
+		must.Contain(t, r.Command("inspect", world.Queue).Stdout, "not a replica")
+	})
+}
+
+func TestKilledReplicasThatTheBrokerStillCountsAreNoOtherConsumers(t *testing.T) {
+	world.Run(t, world.Options{Environ: []string{world.SharedStore}}, func(_ *testing.T, w *world.World) {
+		w.Start("witness")
+
+		r := w.Start("crashing")
+		for range 8 {
+			time.Sleep(45 * time.Second)
+
+			r.Kill()
+			stopCounting := w.StartOtherConsumer(1, world.Hangs)
+			time.AfterFunc(90*time.Second, stopCounting)
+			r = r.StartAgain()
+		}
+
+		time.Sleep(5 * time.Minute)
+		w.WantLogged(0, otherConsumerFound)
+	})
+}
+
+func TestAReplicaWithoutItsStoreIsNoOtherConsumer(t *testing.T) {
+	for name, c := range map[string]struct{ settings, cutOff []string }{
+		"all wait":     {cutOff: []string{"first", "second"}},
+		"one waits":    {cutOff: []string{"second"}},
+		"one forwards": {cutOff: []string{"second"}, settings: []string{"DEDUP_ON_STORE_DOWN=forward"}},
+	} {
+		world.RunCase(t, name, world.Options{Environ: []string{world.SharedStore}}, func(_ *testing.T, w *world.World) {
+			w.Start("first", c.settings...)
+			w.Start("second", c.settings...)
+			time.Sleep(time.Minute)
+
+			w.SetStore(world.StoreDown, c.cutOff...)
+			time.Sleep(8 * time.Minute)
+
+			w.SetStore(world.StoreUp, c.cutOff...)
+			time.Sleep(4 * time.Minute)
+			w.WantLogged(0, otherConsumerFound)
+		})
+	}
+}
+
 func TestObserveModeExpectsAnotherConsumer(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.StartOtherConsumer(1, time.Second)
