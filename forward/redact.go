@@ -40,6 +40,10 @@ func (c *Client) findSecrets(custom []customHeader) []string {
 		}
 	}
 
+	// The service's address is logged anyway, and Origin or Referer often repeats its start.
+	address := c.target.String()
+	secrets = slices.DeleteFunc(secrets, func(secret string) bool { return strings.HasPrefix(address, secret) })
+
 	slices.Sort(secrets)
 	secrets = slices.Compact(secrets)
 

@@ -114,3 +114,16 @@ func TestRedactionChangesNoOutcome(t *testing.T) {
 		checkOutcome(t, client.Post(t.Context(), &Request{}), want)
 	}
 }
+
+func TestTheStartOfTheServiceAddressIsNoSecret(t *testing.T) {
+	const address = "http://app:8080/tracker/issue"
+
+	client := newClient(t, Config{
+		URL:     address,
+		Headers: "Origin: http://app:8080\nReferer: http://app:8080/tracker/\nX-Login: http://app:8080/hunter2",
+	})
+
+	if got, want := client.Redact(address+" http://app:8080/hunter2"), address+" ***"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
