@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+	"time"
 
 	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
@@ -26,11 +27,24 @@ func checkDryRequest(ctx context.Context, subject findingSubject, client *forwar
 
 	if queue.Forward.Searches() {
 		proof := drySearch{subject: subject, client: client, queue: queue, search: search.New(client, queue)}
-		return proof.run(ctx, request)
+		return blameTimeout(ctx, subject, proof.run(ctx, request))
 	}
 
 	verdict, _ := sendDryRequest(ctx, subject, client, queue, request)
-	return []finding{verdict}
+	return blameTimeout(ctx, subject, []finding{verdict})
+}
+
+// blameTimeout replaces the last finding if --timeout has cut its step off. Such a failure says nothing about the service.
+func blameTimeout(ctx context.Context, subject findingSubject, findings []finding) []finding {
+	deadline, hasDeadline := ctx.Deadline()
+	timedOut := hasDeadline && !time.Now().Before(deadline) // a socket can time out before ctx does
+
+	last := &findings[len(findings)-1]
+	if timedOut && last.Level == levelFail {
+		*last = subject.fail("the test with the dry request was cut off by --timeout, which all checks share",
+			"look in the service, because the work may be done. Then repeat the check with a longer --timeout")
+	}
+	return findings
 }
 
 func newDryRequest(queue *config.Queue, body []byte) *forward.Request {

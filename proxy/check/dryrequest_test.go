@@ -26,12 +26,16 @@ type tracker struct {
 	savesNothing  bool
 	lag           time.Duration // until the search lists a ticket
 	slowness      time.Duration // of each search
+	formSlowness  time.Duration
 	ignoresFilter bool
 	echoes        bool
 	publicProfile bool
 }
 
-const trackerSession = "session=s3cret-of-bot"
+const (
+	trackerSession = "session=s3cret-of-bot"
+	checkTimeout   = 25 * time.Second
+)
 
 func (app tracker) routes() http.Handler {
 	var listedFrom sync.Map // by the ticket's note
@@ -39,6 +43,7 @@ func (app tracker) routes() http.Handler {
 	routes := http.NewServeMux()
 
 	routes.HandleFunc("POST /new", func(w http.ResponseWriter, r *http.Request) {
+		time.Sleep(app.formSlowness)
 		if !app.savesNothing {
 			listedFrom.Store(r.FormValue("note"), time.Now().Add(app.lag))
 		}
@@ -102,7 +107,11 @@ func (app tracker) check(t *testing.T, settings string) Report {
 	queue := configtest.Load(t, configtest.Env(strings.Fields(base+settings)...)).Queues[0]
 	queue.Forward.Dial = dialHandler(app.routes())
 
-	return newReport(checkService(t.Context(), queue, Options{dryRequest: true, dryBody: []byte(`{"id":"old"}`)}))
+	ctx, cancel := context.WithTimeout(t.Context(), checkTimeout)
+	defer cancel()
+	defer time.Sleep(time.Minute) // lets a handler end whose request was cut off
+
+	return newReport(checkService(ctx, queue, Options{dryRequest: true, dryBody: []byte(`{"id":"old"}`)}))
 }
 
 func TestTheDryRequestLeadsToWorkingSettings(t *testing.T) {
@@ -146,6 +155,9 @@ func TestTheDryRequestLeadsToWorkingSettings(t *testing.T) {
 		"an ignored filter": {tracker{ignoresFilter: true}, sound, levelFail, "filter"},
 		"an echo":           {tracker{echoes: true}, sound, levelFail, "echoes the query"},
 		"a used sample":     {tracker{}, sound + byOwnID, levelFail, "before it is sent"},
+
+		"no time to post":   {tracker{formSlowness: checkTimeout + time.Second}, form, levelFail, "the work may be done"},
+		"no time to search": {tracker{formSlowness: 20 * time.Second, slowness: 2 * time.Second}, sound, levelFail, "longer --timeout"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
