@@ -141,8 +141,8 @@ model: ## check the claim protocol's model with spin
 
 # Looking up keys in databases and poolers, dead letters on a second broker, and the kit's own imitations of servers.
 BREADTH = $(SUITE)/servers/databases $(SUITE)/servers/deadletters $(DEV)/kit/fakebroker $(DEV)/kit/testkit
-# Warnings about other consumers, which take minutes to appear.
-BREADTH += $(SUITE)/servers/consumers
+# Warnings about other consumers, and connections that only one side knows to be reset. Both take minutes.
+BREADTH += $(SUITE)/servers/consumers $(SUITE)/servers/resets
 
 e2e: $(GOTESTSUM) ## test the built binary, the stores and the kit on real servers (TEST=regexp)
 	@.ci/install
