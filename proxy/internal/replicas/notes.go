@@ -12,7 +12,8 @@ import (
 )
 
 // OthersRemedy says what to do about consumers that are not registered in the store.
-const OthersRemedy remedy.Text = "identify them with `rabbitmqctl list_consumers`. Older versions register after their upgrade. " +
+const OthersRemedy remedy.Text = "identify them with `rabbitmqctl list_consumers`, and stop any that was forgotten. " +
+	"During a migration, they are expected. Older versions register after their upgrade. " +
 	"If they are replicas of this version, give all the same store, DEDUP_PREFIX and DEDUP_CONSUMER, " +
 	"or duplicates are processed twice"
 

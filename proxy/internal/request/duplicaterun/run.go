@@ -19,8 +19,9 @@ const (
 
 // Remedy says what to do about a run. QUEUE stands for the queue's name.
 const Remedy remedy.Text = "If a publisher has only resent them, do nothing. " +
-	"If their work is to be done again, as after a restore, " +
-	"read docs/3-run/replays.md first. Then run `rabbitonce forget QUEUE --done --since TIME` and publish them once more."
+	"If their work is still missing, as after a restore, follow docs/3-run/replays.md. " +
+	"Forget only the IDs whose work is missing, or work may be done twice. " +
+	"To count the records of such a list, run `rabbitonce forget QUEUE --done --ids FILE --dry-run`."
 
 // Report describes the latest run.
 type Report struct {

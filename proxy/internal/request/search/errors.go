@@ -27,7 +27,8 @@ func Remedy(err error) string {
 		return "correct the name of the search parameter in FORWARD_LOOKUP_URL"
 	case errors.Is(err, ErrBlind):
 		return "check the login, and that FORWARD_LOOKUP_URL reads the database, lists items in every state " +
-			"except those that mean failure, and shows FORWARD_LOOKUP_TEXT"
+			"except those that mean failure, and shows FORWARD_LOOKUP_TEXT. " +
+			"If a restore or a deletion in the service has removed that work, this ends with the next success"
 	case errors.Is(err, ErrNoWitness):
 		return "look in the service for the work: if it is there, correct FORWARD_LOOKUP_URL or FORWARD_LOOKUP_TEXT"
 	case errors.Is(err, ErrUnsearchable):

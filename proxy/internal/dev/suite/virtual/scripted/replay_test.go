@@ -45,7 +45,7 @@ func TestASkippedReplayIsReportedAndWorksAfterForget(t *testing.T) {
 		publishThenWait(w, time.Minute, lost...)
 		publishThenWait(w, time.Second, "new")
 		w.WantLogged(1, "many "+skippedInARow)
-		must.Contain(t, w.Command("inspect", world.Queue).Stdout, skippedInARow, "120 in a row", "forget orders --done --since TIME")
+		must.Contain(t, w.Command("inspect", world.Queue).Stdout, skippedInARow, "120 in a row", "forget orders --done --ids FILE --dry-run")
 
 		counted := runWithInput(w, "forget orders --done --since 3m --until 30s --dry-run", "", 0)
 		must.Contain(t, counted, "would forget: 120", "another time: 2")
