@@ -12,6 +12,7 @@ import (
 
 // nginxAndPHP are the values of a service whose two containers both cut their requests off at SIGTERM.
 const nginxAndPHP = `
+replicas: 1
 service:
   image: {repository: localhost/nginx}
   args: [-e, stderr, -c, /app/nginx.conf]
@@ -30,7 +31,13 @@ rabbitonce: {forwardStatusDone: 204, forwardHealthPath: /health}
 
 // Catches: a container behind the first that stops while it has requests, which are then sent again.
 func TestPodWithNginxAndPHPIsDeleted(t *testing.T) {
-	s := newNamespaceTest(t, func(testkit.Received) testkit.Action { return testkit.Action{Delay: time.Second} })
+	release := make(chan struct{})
+	s := newNamespaceTest(t, func(r testkit.Received) testkit.Action {
+		if r.Key == order(lead/2).MessageId {
+			return testkit.Action{Wait: release}
+		}
+		return brief(r)
+	})
 	way, err := startRelay(s.service.Addr)
 	s.Must(err)
 	t.Cleanup(func() { _ = way.Close() })
@@ -39,10 +46,11 @@ func TestPodWithNginxAndPHPIsDeleted(t *testing.T) {
 	s.install(fmt.Sprintf(nginxAndPHP, way.Addr))
 
 	l := s.startLoad()
-	for _, p := range s.pods(2) {
-		s.kubectl("delete", "pod", p.Metadata.Name)
-		s.Must(s.service.Journal.WaitAnswered(s.Ctx, s.service.Journal.Count()+lead))
-	}
+	s.kubectl("delete", "pod", s.pods(1)[0].Metadata.Name, "--wait=false")
+
+	// One request stays in flight until a container without the hook would have stopped.
+	time.Sleep(10 * time.Second)
+	close(release)
 
 	l.finish()
 	l.eachOnce()
