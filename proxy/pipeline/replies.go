@@ -18,10 +18,15 @@ func (w *wiring) newReplyWatch() *consumer.ReplyWatch {
 	return &consumer.ReplyWatch{CanReply: canReply, Warnings: w.warnings}
 }
 
+// replyFailures is an optional method of Shared.Replies, whose released type cannot demand more.
+type replyFailures interface {
+	Failures(queue string) string
+}
+
 // failedReplies describes the queue's failing replies, or returns "".
 func (q *Queue) failedReplies() string {
-	replies := q.deliverer.Completer.Replies
-	if replies == nil {
+	replies, reportsFailures := q.deliverer.Completer.Replies.(replyFailures)
+	if !reportsFailures {
 		return ""
 	}
 	return replies.Failures(q.cfg.Name)

@@ -9,6 +9,7 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/request/hint"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
 	"rabbitonce/proxy/pipeline/internal/telemetry"
@@ -160,7 +161,7 @@ func (r *Recorder) deadLetterMissingID() message.Next {
 	sources := d.Cfg.Dedup.IDFrom
 	explanation := sources.Explain(republish.Envelope(a.Message.Delivery))
 	if explanation == "" {
-		explanation = flow.MissingIDRemedy
+		explanation = flow.MissingIDRemedy + hint.HashCaveat
 	}
 
 	return d.DeadLetters.Publish(a.DrainCtx, a.Message, message.DeadLetter{
