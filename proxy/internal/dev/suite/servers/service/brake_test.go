@@ -67,7 +67,10 @@ func TestTheBrakeIsReleasedAsThePageSays(t *testing.T) {
 	_, status, err := r.Get(d.Ctx, "/status")
 	d.Must(err)
 	must.Omit(t, statusPage(r, "pod.example")+string(status)+r.Logs.Text(), "customer")
-	r.WantCommand(nil, 0, "or later; response: "+badRunAnswer, "inspect", d.Queue)
+	d.Until("inspect shows the pause and the response", func() (bool, error) { // during an attempt there is no pause
+		shown := r.RunCommand(nil, "inspect", d.Queue)
+		return shown.Code == 0 && strings.Contains(shown.Text(), "or later; response: "+badRunAnswer), nil
+	})
 
 	text := html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(markup, ""))
 	command := regexp.MustCompile(`dead-lettered, (rabbitonce .*?) lets them pass`).FindStringSubmatch(text)

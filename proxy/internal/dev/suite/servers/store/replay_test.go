@@ -45,7 +45,12 @@ func recordSuccesses(d *fixture.Deployment, settings fixture.Env, class string, 
 		value := fmt.Sprint(class, "-", i)
 		key := id.Key(queue.Prefix, queue.Consumer, id.ID{Value: value})
 		fingerprint := id.FingerprintOf(fixture.Message(value).Body)
-		writers.Go(func() error { return store.Succeed(d.Context(), key, 204, fingerprint, time.Hour) })
+		writers.Go(func() error {
+			// A busy store can exceed its time limit. Like a replica, repeat the write.
+			return testkit.Poll(d.Ctx, time.Second, func() (bool, error) {
+				return store.Succeed(d.Ctx, key, 204, fingerprint, time.Hour) == nil, nil
+			})
+		})
 	}
 	d.Must(writers.Wait())
 	d.Must(store.Close())
