@@ -71,7 +71,17 @@ func (w *wiring) addMetrics() {
 	w.addSymptomMetrics()
 	w.addBacklogMetrics()
 	w.addPauseCauses()
+	w.addSharedPauseGauges()
 	w.addBrakeGauges()
+}
+
+// addSharedPauseGauges registers the series of the pause of all replicas.
+func (w *wiring) addSharedPauseGauges() {
+	w.metrics.GaugeWithReason("queue_pause_since_timestamp_seconds",
+		"When all replicas were paused, with the operator's reason; 0 without such a pause.", w.cfg.Name, w.member.PausedSince)
+
+	w.metrics.GaugeFunc("queue_pause_until_timestamp_seconds",
+		"When the pause of all replicas ends; 0 without --for.", prometheus.Labels{"queue": w.cfg.Name}, w.member.PausedUntil)
 }
 
 // addBrakeGauges registers the series that say what the brake holds.

@@ -18,15 +18,12 @@ func (w *wiring) newMember() *replicas.Member {
 	limiter := w.limiter
 	refusals := w.refusals
 	hastener := w.waits.Hastener
-	pausedUntil := w.gauge("queue_pause_until_timestamp_seconds", "When the pause of all replicas ends; 0 without --for.")
 
 	return replicas.NewMember(replicas.Options{
 		Cfg:           w.shared.Cfg,
 		Queue:         w.cfg,
 		Log:           w.log,
 		Warnings:      w.warnings,
-		Metrics:       w.metrics.Factory,
-		PausedUntil:   pausedUntil,
 		Name:          w.shared.Holder.String(),
 		Store:         w.shared.Store,
 		StoreGate:     w.shared.StoreGate,

@@ -64,8 +64,13 @@ type Shared struct {
 // NewQueue builds a queue with the features that its settings call for, and registers its metrics. It opens no
 // connection.
 func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
+	return NewQueueOf(shared, &cfg, m)
+}
+
+// NewQueueOf is like NewQueue, but keeps no copy of the settings. The caller must not change them afterwards.
+func NewQueueOf(shared *Shared, cfg *config.Queue, m *Metrics) (*Queue, error) {
 	log := shared.Log.With("queue", cfg.Name)
-	w := &wiring{shared: shared, cfg: &cfg, log: log, warnings: warning.NewBoard(log), metrics: m.registry}
+	w := &wiring{shared: shared, cfg: cfg, log: log, warnings: warning.NewBoard(log), metrics: m.registry}
 
 	if err := w.build(); err != nil {
 		return nil, err

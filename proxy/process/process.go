@@ -174,8 +174,9 @@ func (p *Process) addSpareConnections(shared *pipeline.Shared) *spareConnections
 
 // addQueues builds the pipeline of each configured queue, and registers the metrics that the process keeps for it.
 func (p *Process) addQueues(shared *pipeline.Shared, metrics *pipeline.Metrics) error {
-	for i, settings := range p.Cfg.Queues {
-		queue, err := pipeline.NewQueue(shared, settings, metrics)
+	for i := range p.Cfg.Queues {
+		settings := &p.Cfg.Queues[i]
+		queue, err := pipeline.NewQueueOf(shared, settings, metrics)
 		if err != nil {
 			return err
 		}
@@ -189,8 +190,7 @@ func (p *Process) addQueues(shared *pipeline.Shared, metrics *pipeline.Metrics) 
 			p.deadLetters.add(settings.Name, settings.DeadLetterQueue, published)
 		}
 
-		retention := settings.Dedup.Retention // the function must not keep a copy of all settings
-		metrics.Forecast(settings.Name, func() float64 { return p.History.Forecast(i, retention) })
+		metrics.Forecast(settings.Name, func() float64 { return p.History.Forecast(i, settings.Dedup.Retention) })
 	}
 	return nil
 }

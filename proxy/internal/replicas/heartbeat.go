@@ -165,7 +165,6 @@ func (h *heartbeat) obey() {
 		h.member.Gate.open(h.permittedUntil())
 		h.opts.Pause.End(status.PauseAllReplicas)
 		if previous != nil {
-			h.member.metrics.show(status.Pause{})
 			h.opts.Log.Info("resumed", "why", previous.Why)
 		}
 		return
@@ -174,7 +173,6 @@ func (h *heartbeat) obey() {
 	h.opts.Pause.Begin(status.PauseAllReplicas)
 	h.member.Gate.close()
 	if previous == nil || *previous != *current {
-		h.member.metrics.show(*current)
 		h.opts.Log.Info("paused", "why", current.Why, "detail", current.Detail(),
 			"hint", "end it with "+ResumeCommand(h.opts.Queue.Name))
 	}

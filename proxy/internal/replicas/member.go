@@ -7,9 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
-
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/config"
@@ -34,9 +31,7 @@ type Options struct {
 	Queue         *config.Queue
 	Log           *slog.Logger
 	Warnings      *warning.Board
-	Metrics       promauto.Factory
-	PausedUntil   prometheus.Gauge // shows when the pause of all replicas ends
-	Name          string           // of the replica, as in /status
+	Name          string // of the replica, as in /status
 	Store         *dedup.Store
 	StoreGate     *flow.Gate
 	StoreOptional bool // the queue continues while the store is down
@@ -51,7 +46,6 @@ type Member struct {
 
 	opts      Options
 	registry  registry
-	metrics   metrics
 	processID string
 	rowNumber atomic.Int64                 // as of the latest round; 0 without a row
 	joinedAt  atomic.Int64                 // of the first join, in milliseconds of the store's clock
@@ -78,7 +72,6 @@ func NewMember(opts Options) *Member {
 	return &Member{
 		Gate:      Gate{created: time.Now(), timeout: opts.Queue.Forward.Timeout},
 		opts:      opts,
-		metrics:   newMetrics(opts.Metrics, opts.PausedUntil, opts.Queue.Name),
 		registry:  newRegistry(opts.Store, opts.Queue),
 		processID: random.ID(),
 	}

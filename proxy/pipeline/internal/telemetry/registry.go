@@ -53,6 +53,11 @@ func (r *Registry) GaugeFunc(name, help string, labels prometheus.Labels, value 
 	r.addSeries(name, help, labels, computedGauge(value))
 }
 
+// GaugeWithReason registers a gauge of a queue, whose value and label "reason" are computed for each scrape.
+func (r *Registry) GaugeWithReason(name, help, queue string, read func() (value float64, reason string)) {
+	r.addSeries(name, help, prometheus.Labels{"queue": queue, "reason": ""}, gaugeWithReason(read))
+}
+
 // CounterFunc registers a counter that is computed for each scrape.
 func (r *Registry) CounterFunc(name, help string, labels prometheus.Labels, value func() uint64) {
 	r.addSeries(name, help, labels, computedCounter{value: value, created: r.emptyHistogram.GetCreatedTimestamp()})

@@ -52,12 +52,12 @@ func (s describedSeries) Desc() *prometheus.Desc { return s.desc }
 
 // Write implements prometheus.Metric.
 func (s *series) Write(out *dto.Metric) error {
-	s.value.write(out)
-
 	out.Label = s.labels[:]
 	if firstUnused := slices.Index(out.Label, nil); firstUnused >= 0 {
 		out.Label = slices.Clip(out.Label[:firstUnused])
 	}
+
+	s.value.write(out)
 	return nil
 }
 
@@ -92,6 +92,17 @@ func (g gauge) write(out *dto.Metric) { _ = g.Write(out) } // never fails
 type computedGauge func() float64
 
 func (g computedGauge) write(out *dto.Metric) { out.Gauge = &dto.Gauge{Value: new(g())} }
+
+// gaugeWithReason is a computed gauge whose last label, the reason, is computed too.
+type gaugeWithReason func() (value float64, reason string)
+
+func (g gaugeWithReason) write(out *dto.Metric) {
+	value, reason := g()
+	out.Gauge = &dto.Gauge{Value: &value}
+
+	out.Label = slices.Clone(out.Label) // the series shares its labels between scrapes
+	out.Label[len(out.Label)-1] = &dto.LabelPair{Name: new("reason"), Value: &reason}
+}
 
 // histogram counts durations in seconds.
 type histogram struct {
