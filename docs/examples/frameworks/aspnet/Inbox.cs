@@ -1,3 +1,4 @@
+using System.Data.Common;
 using Npgsql;
 
 class Inbox(NpgsqlDataSource source)
@@ -15,10 +16,42 @@ class Inbox(NpgsqlDataSource source)
             Parameters = { new() { Value = id }, new() { Value = queue } },
         };
         bool isNew = string.IsNullOrEmpty(id) || await remember.ExecuteScalarAsync() is not null;
-        if (isNew) await work(db, transaction);
+        if (isNew) await RunGuarded(db, () => work(db, transaction));
 
-        await using var check = new NpgsqlCommand("SELECT 1", db, transaction);
-        await check.ExecuteScalarAsync(); // on PostgreSQL, fails if the work has swallowed an SQL error
         await transaction.CommitAsync();
+    }
+
+    static async Task RunGuarded(NpgsqlConnection db, Func<Task> work)
+    {
+        await Execute(db, "SAVEPOINT inbox");
+        try
+        {
+            await work();
+            await Execute(db, "RELEASE SAVEPOINT inbox"); // fails if the work has ended the transaction, or swallowed an SQL error
+        }
+        catch (Exception cause)
+        {
+            if (await IsSavepointLost(db)) throw new TransactionEnded(cause);
+            throw;
+        }
+    }
+
+    static async Task<bool> IsSavepointLost(NpgsqlConnection db)
+    {
+        try
+        {
+            await Execute(db, "ROLLBACK TO SAVEPOINT inbox");
+            return false;
+        }
+        catch (Exception error)
+        {
+            return error is DbException { SqlState: "25P01" or "3B001" };
+        }
+    }
+
+    static async Task Execute(NpgsqlConnection db, string sql)
+    {
+        await using var command = new NpgsqlCommand(sql, db);
+        await command.ExecuteNonQueryAsync();
     }
 }

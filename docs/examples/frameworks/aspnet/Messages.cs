@@ -2,6 +2,13 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 
+// The key may be committed with half of the work, so the inbox would skip a retry.
+class TransactionEnded(Exception? cause = null)
+    : Exception($"remove Commit and Rollback from the work. {cause?.GetBaseException().Message}");
+
+// Rolls the work back, and asks for a retry that counts no attempt.
+class Busy(string reason) : Exception(reason);
+
 static class Messages
 {
     public static void MapMessages(this WebApplication app)
@@ -33,10 +40,14 @@ static class Messages
                 await inbox.Once(request.Headers["Idempotency-Key"], queue, order.Place); // your work
                 return Results.NoContent();
             }
+            catch (Busy error)
+            {
+                return Failure(429, error);
+            }
             catch (Exception error)
             {
                 app.Logger.LogError(error, "message failed");
-                return Failure(500, error);
+                return Failure(error is TransactionEnded ? 422 : 500, error);
             }
         });
 

@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Authorization;
-using Npgsql;
 
 var builder = WebApplication.CreateBuilder(args);
 builder.Configuration["AllowedHosts"] = "shop.example.com";
@@ -7,8 +6,8 @@ builder.Services.AddHttpsRedirection(options => options.HttpsPort = 443);
 builder.Services.AddAuthentication().AddCookie();
 builder.Services.AddAuthorizationBuilder()
     .SetFallbackPolicy(new AuthorizationPolicyBuilder().RequireAuthenticatedUser().Build());
-builder.Services.AddSingleton(NpgsqlDataSource.Create(builder.Configuration.GetConnectionString("Orders")!));
-builder.Services.AddSingleton<Inbox>();
+builder.Services.AddSingleton(Npgsql.NpgsqlDataSource.Create(builder.Configuration.GetConnectionString("Orders")!));
+builder.Services.AddScoped<Inbox>();
 builder.Services.AddSingleton<DatabaseCheck>();
 
 var app = builder.Build();

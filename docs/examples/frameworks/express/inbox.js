@@ -6,6 +6,9 @@ const NO_SAVEPOINT = ['25P01', '3B001'];
 /** The key may be committed with half of the work, so the inbox would skip a retry. */
 export class TransactionEnded extends Error {}
 
+/** Rolls the work back, and asks for a retry that counts no attempt. */
+export class Busy extends Error {}
+
 const pool = new pg.Pool({ statement_timeout: 40_000 });
 // Without these listeners, a lost connection ends the process.
 pool.on('error', console.error);

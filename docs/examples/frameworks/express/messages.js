@@ -1,6 +1,6 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import express from 'express';
-import { isDatabaseUp, once, TransactionEnded } from './inbox.js';
+import { Busy, isDatabaseUp, once, TransactionEnded } from './inbox.js';
 import { parseOrder, placeOrder } from './orders.js'; // your work
 
 /** @type {(text: string) => Buffer} */
@@ -17,13 +17,14 @@ function describe(error) {
 /** @type {express.Router} */
 export const messages = express.Router();
 
-messages.use((request, response, next) => {
+/** @type {express.RequestHandler} */
+function checkToken(request, response, next) {
   const token = request.get('Message-Token');
   if (token && timingSafeEqual(digest(token), digest(process.env.MESSAGE_TOKEN ?? ''))) return next();
   response.sendStatus(401);
-});
+}
 
-messages.post('/orders', express.text({ limit: '16mb', type: () => true }), async (request, response) => {
+messages.post('/orders', checkToken, express.text({ limit: '16mb', type: () => true }), async (request, response) => {
   let order;
   try {
     order = parseOrder(request.body);
@@ -35,11 +36,13 @@ messages.post('/orders', express.text({ limit: '16mb', type: () => true }), asyn
     await once(request.get('Idempotency-Key'), request.get('RabbitMQ-Queue'), (db) => placeOrder(db, order));
     response.sendStatus(204);
   } catch (error) {
+    if (error instanceof Busy) return response.status(429).type('text').send(describe(error));
+
     console.error(error);
     response.status(error instanceof TransactionEnded ? 422 : 500).type('text').send(describe(error));
   }
 });
 
-messages.get('/health', async (request, response) => {
+messages.get('/health', checkToken, async (request, response) => {
   response.set('Cache-Control', 'no-store').sendStatus((await isDatabaseUp()) ? 204 : 503);
 });

@@ -20,7 +20,11 @@ try {
 } catch (Throwable $error) {
     error_log((string) $error);
     ob_clean();
-    header('Content-Type: text/plain', true, $error instanceof InvalidMessage ? 422 : 500);
+    header('Content-Type: text/plain', true, match (true) {
+        $error instanceof InvalidMessage => 422,
+        $error instanceof Busy => 429,
+        default => 500,
+    });
     exit($error::class . ': ' . $error->getMessage());
 }
 

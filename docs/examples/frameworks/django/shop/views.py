@@ -11,7 +11,7 @@ from django.utils.crypto import constant_time_compare
 from django.views.decorators.csrf import csrf_exempt
 from django.views.decorators.http import require_POST
 
-from .inbox import FailedAfterCommit, once
+from .inbox import Busy, FailedAfterCommit, once
 from .models import parse_order, place_order  # your work
 
 View = Callable[[HttpRequest], HttpResponse]
@@ -32,6 +32,8 @@ def message_view(view: View) -> View:
 
         try:
             return view(request)
+        except Busy as error:
+            return failure(429, error)
         except Exception as error:
             logging.getLogger(__name__).exception("message failed")
             return failure(422 if isinstance(error, FailedAfterCommit) else 500, error)

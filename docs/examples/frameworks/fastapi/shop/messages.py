@@ -8,7 +8,7 @@ from fastapi.responses import PlainTextResponse
 from pydantic import ValidationError
 
 from .database import is_database_up
-from .inbox import once
+from .inbox import Busy, FailedAfterCommit, once
 from .orders import Order, place_order  # your work
 
 
@@ -31,9 +31,11 @@ async def orders(request: Request) -> Response:
     key, queue = request.headers.get("Idempotency-Key"), request.headers["RabbitMQ-Queue"]
     try:
         await once(key, queue, lambda session: place_order(session, order))
+    except Busy as error:
+        return failure(429, error)
     except Exception as error:
         logging.getLogger(__name__).exception("message failed")
-        return failure(500, error)
+        return failure(422 if isinstance(error, FailedAfterCommit) else 500, error)
 
     return Response(status_code=204)
 

@@ -5,6 +5,7 @@ namespace App;
 use Illuminate\Contracts\Queue\Job;
 use Illuminate\Support\Facades\{DB, Log};
 use LogicException;
+use PDOException;
 use Throwable;
 
 class Inbox
@@ -16,7 +17,9 @@ class Inbox
     public static function once(?string $id, string $queue, callable $work): void
     {
         $level = DB::transactionLevel();
+        $key = ['message_id' => $id, 'consumer_name' => $queue];
         $committed = false;
+        $isWorking = false;
 
         DB::beginTransaction();
         try {
@@ -24,23 +27,26 @@ class Inbox
                 $committed = true;
             });
 
-            $key = ['message_id' => $id, 'consumer_name' => $queue];
-            if (blank($id) || DB::table('processed_messages')->insertOrIgnore($key) === 1) {
+            $isNew = blank($id) || DB::table('processed_messages')->insertOrIgnore($key) === 1;
+            DB::unprepared("SAVEPOINT inbox$level");
+            if ($isNew) {
+                $isWorking = true;
                 $work();
             }
 
             if (DB::transactionLevel() !== $level + 1) {
                 throw new LogicException('the work must end each transaction that it begins, and no other');
             }
-            DB::select('SELECT 1'); // on PostgreSQL, fails if the work has swallowed an SQL error
+            DB::unprepared("RELEASE SAVEPOINT inbox$level"); // fails if the work has ended the transaction, or aborted it
+
+            $isWorking = false;
             DB::commit();
         } catch (Throwable $error) {
-            if ($committed) {
-                throw new FailedAfterCommit($error::class . ': ' . $error->getMessage(), previous: $error);
-            }
-
+            $hasEnded = $isWorking && self::isSavepointLost("inbox$level"); // by a commit, as in truncate(), or by a deadlock
             rescue(fn () => DB::rollBack($level));
-            throw $error;
+
+            $committed = $committed || ($hasEnded && DB::table('processed_messages')->useWritePdo()->where($key)->exists());
+            throw $committed ? new FailedAfterCommit($error::class . ': ' . $error->getMessage(), previous: $error) : $error;
         }
     }
 
@@ -75,6 +81,16 @@ class Inbox
         }
 
         return null;
+    }
+
+    private static function isSavepointLost(string $name): bool
+    {
+        try {
+            DB::getPdo()?->exec("ROLLBACK TO SAVEPOINT $name");
+            return false;
+        } catch (PDOException $error) {
+            return in_array($error->getCode(), ['25P01', '3B001', '42000'], strict: true);
+        }
     }
 
     // Laravel runs callbacks in the order in which their transactions ended, so this one gets its own.

@@ -4,7 +4,7 @@ import { Controller, Get, Logger, Post, Req, Res } from '@nestjs/common';
 import type { Request, Response } from 'express';
 import { ConsumerCheck } from './consumer.check.js';
 import { DatabaseCheck } from './database.check.js';
-import { Inbox, InvalidMessage, type Work } from './inbox.js';
+import { Busy, Inbox, InvalidMessage, type Work } from './inbox.js';
 import { Public } from './login.guard.js'; // whatever exempts a controller from your global guards
 import { OrdersService } from './orders.service.js'; // your work
 
@@ -47,7 +47,7 @@ export class MessagesController {
     } catch (error) {
       // Your exception filters must not choose the status.
       Logger.error(error, MessagesController.name);
-      response.status(error instanceof InvalidMessage ? 422 : 500).type('text').send(describe(error));
+      response.status(statusOf(error)).type('text').send(describe(error));
     }
   }
 
@@ -61,6 +61,11 @@ export class MessagesController {
 
     response.sendStatus((await this.database.isUp()) ? 204 : 503);
   }
+}
+
+function statusOf(error: unknown): number {
+  if (error instanceof Busy) return 429;
+  return error instanceof InvalidMessage ? 422 : 500;
 }
 
 function describe(error: unknown): string {

@@ -1,6 +1,6 @@
 import { Controller } from '@nestjs/common';
 import { Ctx, EventPattern, Payload, RmqContext } from '@nestjs/microservices';
-import { Inbox, InvalidMessage, type Work } from './inbox.js';
+import { Busy, Inbox, InvalidMessage, type Work } from './inbox.js';
 import { type Order, OrdersService } from './orders.service.js';
 
 @Controller()
@@ -26,7 +26,7 @@ export class OrdersConsumer {
     } catch (error) {
       // Requeue only once: messages that keep failing would fill the prefetch, and stop the queue.
       const requeue = !(error instanceof InvalidMessage) && !message.fields.redelivered;
-      context.getChannelRef().reject(message, requeue);
+      context.getChannelRef().reject(message, requeue || error instanceof Busy);
       throw error;
     }
     context.getChannelRef().ack(message);

@@ -6,6 +6,7 @@ services:
 
   # In your application, DoctrineBundle defines these.
   App\Doctrine: ~
+  Doctrine\Persistence\ManagerRegistry: '@App\Doctrine'
   Doctrine\DBAL\Connection:
     factory: [Doctrine\DBAL\DriverManager, getConnection]
     arguments: [{ driver: pdo_pgsql, dbname: '%env(PGDATABASE)%', user: '%env(PGUSER)%' }]

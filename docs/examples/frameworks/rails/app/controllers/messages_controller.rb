@@ -10,6 +10,8 @@ class MessagesController < ActionController::API
       Invoice.create!(order_id: order["orderId"], amount: order["amount"]) # your work
     end
     head 204
+  rescue ProcessedMessage::Busy => error
+    render plain: error.message, status: 429
   rescue InvalidMessage, ProcessedMessage::FailedAfterCommit => error
     failure(error, 422)
   rescue => error

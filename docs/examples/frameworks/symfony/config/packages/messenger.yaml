@@ -2,4 +2,4 @@ framework:
   messenger:
     buses:
       messenger.bus.default:
-        middleware: [doctrine_transaction, App\Inbox]
+        middleware: [App\Inbox]

@@ -5,9 +5,11 @@ namespace App\Controller;
 use App\{DatabaseCheck, Delivery};
 use Symfony\Component\DependencyInjection\Attribute\Autowire;
 use Symfony\Component\HttpFoundation\{Request, Response};
+use Symfony\Component\HttpKernel\Attribute\AsController;
 use Symfony\Component\HttpKernel\Exception\HttpException;
 use Symfony\Component\Routing\Attribute\Route;
 
+#[AsController]
 class MessageController
 {
     public function __construct(#[Autowire(env: 'MESSAGE_TOKEN')] private string $token) {}

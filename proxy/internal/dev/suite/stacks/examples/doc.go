@@ -13,6 +13,8 @@
 // ORDERS orders under a lost answer, a failing commit, a login page and kills. The files recipes_* have what all recipes
 // share, and each framework has a file stack_*.
 //
+// TestWorkInsideTheInbox asks every recipe what its transaction does to work that was written without one.
+//
 // TestPlainPHPRecipe runs the recipe that has no framework, beside its php-amqplib consumer.
 //
 // The tests named TestWorker* run the same jobs under a framework's own worker and under its recipe, and compare the

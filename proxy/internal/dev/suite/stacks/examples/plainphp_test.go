@@ -35,12 +35,12 @@ var plainPHPStack = stack{
 		if ($orderId === 'swallowed') try { db()->exec('bad'); } catch (PDOException) { return; }`,
 	}},
 	exception: "DomainException",
+	routes:    []route{{name: "php", encode: order.asJSON, failures: map[string]string{"exits": "500"}}},
 }
 
 func TestPlainPHPRecipe(t *testing.T) {
 	t.Parallel()
-	orders := route{name: "php", encode: order.asJSON, failures: map[string]string{"exits": "500"}}
-	r := plainPHPStack.start(t, startPostgres(t), orders)
+	r := plainPHPStack.start(t, startPostgres(t), plainPHPStack.routes[0])
 	must.Succeed(t, os.CopyFS(r.source, os.DirFS("testdata/php")))
 
 	r.run(t, "failed work", (*recipeQueue).failedWorkIsNoSuccess)

@@ -14,7 +14,8 @@ var expressStack = stack{
 		if (order.orderId === 'wraps') throw new AggregateError([new Error('the ledger is closed')]);
 		if (order.orderId === 'parses') JSON.parse('<html>');
 		if (/^(COMMIT|ROLLBACK)/.test(order.orderId)) return db.query(order.orderId);
-		if (order.orderId === 'swallowed') return db.query('bad').catch(() => {});`}},
+		if (order.orderId === 'swallowed') return db.query('bad').catch(() => {});`}, {"server.js", "app.listen", `
+		app.get('/messages/:id', (request, response) => response.send('a draft'));`}},
 	exception: "LedgerError",
 	pool:      10,
 	routes: []route{{
@@ -22,6 +23,7 @@ var expressStack = stack{
 		encode: order.asJSON,
 		tests: map[string]func(*recipeQueue){
 			"own transaction": (*recipeQueue).endedTransactionIsNotRetried,
+			"other routes":    (*recipeQueue).expressLeavesOtherRoutesAlone,
 			"wrapper":         (*recipeQueue).wrappersNameTheirCause,
 		},
 	}},
@@ -39,4 +41,9 @@ func (q *recipeQueue) endedTransactionIsNotRetried() {
 		must.Equal(q, "status", "422", status)
 		must.Contain(q, answer, "TransactionEnded")
 	}
+}
+
+func (q *recipeQueue) expressLeavesOtherRoutesAlone() {
+	_, body := q.get("/messages/7")
+	must.Equal(q, "the application's own answer", "a draft", body)
 }

@@ -37,7 +37,10 @@ var laravelMessages = route{
 	name:     "laravel",
 	encode:   order.asJSON,
 	failures: map[string]string{"open": "500"},
-	tests:    map[string]func(*recipeQueue){"failed follow-up": (*recipeQueue).failedFollowUpIsADeadLetter},
+	tests: map[string]func(*recipeQueue){
+		"failed follow-up": (*recipeQueue).failedFollowUpIsADeadLetter,
+		"white space":      (*recipeQueue).laravelTrimsNoValue,
+	},
 }
 
 var laravelJobs = route{
@@ -59,6 +62,16 @@ func (q *recipeQueue) laravelCountsNoTryDuringMaintenance() {
 	q.Start(q.env).WaitMetric(successfulRequests, 1)
 
 	must.Equal(q, "invoices", "maintenance", q.invoices())
+}
+
+func (q *recipeQueue) laravelTrimsNoValue() {
+	message := order{messageID: "spaced", id: "  A 1 ", amount: "1"}.asJSON()
+	message.ContentType = "application/json"
+	q.PublishMessages(message)
+
+	q.Start(q.env).WaitMetric(successfulRequests, 1)
+
+	must.Equal(q, "the order's ID", "'  A 1 '", q.query("select quote_literal(order_id) from invoices"))
 }
 
 // asLaravelJob has no limit on its tries.

@@ -47,3 +47,25 @@ func TestSymfony(t *testing.T) {
 	check.Exits(0)
 	must.Contain(t, check.Logs.Text(), "answers at /up", "finds the script", "would succeed", "https://shop.example.com/api/"+d.Queue)
 }
+
+func TestSymfonysErrorReachesTheOperator(t *testing.T) {
+	t.Parallel()
+	application := symfonyStack
+	application.mistakes = []insertion{{"autoload.php", "spl_autoload_register", `
+		putenv('MESSAGE_TOKEN');
+		unset($_ENV['MESSAGE_TOKEN'], $_SERVER['MESSAGE_TOKEN']);`}}
+	postgres := startPostgres(t)
+	q := application.start(t, postgres, application.routes[0]).newQueue(t)
+
+	sidecar := q.Start(q.env)
+	sidecar.WaitProblem("MESSAGE_TOKEN")
+	must.Contain(t, sidecar.Page("/"), "is unhealthy", "Environment variable not found")
+
+	database := "postgres://" + postgres.Environment("symfony")["PGUSER"] + "@" + postgres.Addr + "/symfony"
+	verify := q.Launch(q.Binary, q.Settings(q.env), "verify", "--url", q.env["FORWARD_URL"],
+		"--body", filepath.Join(q.recipe.source, "order.txt"),
+		"--database", database, "--disposable", "symfony", "--work", "invoices")
+	_, err := verify.Wait(q.Ctx)
+	q.Must(err)
+	must.Contain(t, verify.Logs.Text(), "is unhealthy", "MESSAGE_TOKEN")
+}

@@ -71,6 +71,7 @@ func messengerComparison(serializer string) phpComparison {
 			"lostChild":     "booked booked booked",
 			"otherBus":      "booked",
 			"recoverable":   "ran ran ran ran",
+			"shared":        "booked failed",
 			"signed":        "booked",
 			"tenant":        "Zürich+100% left",
 			"throws":        "ran ran ran",

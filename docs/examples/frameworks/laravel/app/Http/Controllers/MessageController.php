@@ -2,7 +2,7 @@
 
 namespace App\Http\Controllers;
 
-use App\{DeliveredJob, FailedAfterCommit, Inbox};
+use App\{Busy, DeliveredJob, FailedAfterCommit, Inbox};
 use App\Models\Invoice;
 use Illuminate\Http\{Request, Response};
 use Illuminate\Queue\WorkerOptions;
@@ -18,10 +18,13 @@ class MessageController
     {
         $this->checkToken($request);
         $id = $request->header('Idempotency-Key');
-        $order = validator($request->json()->all(), Invoice::RULES)->validate();
+        $fields = (array) json_decode($request->getContent(), associative: true); // middleware trims $request->json()
+        $order = validator($fields, Invoice::RULES)->validate();
 
         try {
             Inbox::once($id, $request->header('RabbitMQ-Queue'), fn () => Invoice::place($order)); // your work
+        } catch (Busy $error) {
+            return $this->failure($error, 429);
         } catch (Throwable $error) {
             report($error);
             return $this->failure($error, $error instanceof FailedAfterCommit ? 422 : 500);

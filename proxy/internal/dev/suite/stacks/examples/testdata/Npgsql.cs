@@ -1,5 +1,6 @@
 // A stand-in for the few classes of Npgsql that the C# example uses, so that it builds without NuGet. It speaks to a real
 // PostgreSQL through libpq, on one connection for each request.
+using System.Data.Common;
 using System.Globalization;
 using System.Runtime.InteropServices;
 
@@ -52,7 +53,8 @@ public sealed class NpgsqlConnection(nint handle, SemaphoreSlim free) : IAsyncDi
         try
         {
             if (Libpq.PQresultStatus(result) is not (Libpq.CommandOk or Libpq.TuplesOk))
-                throw new InvalidOperationException(Marshal.PtrToStringUTF8(Libpq.PQerrorMessage(handle)));
+                throw new PostgresException(Marshal.PtrToStringUTF8(Libpq.PQerrorMessage(handle)),
+                    Marshal.PtrToStringUTF8(Libpq.PQresultErrorField(result, Libpq.SqlStateField)));
             return Libpq.PQntuples(result) > 0 ? Marshal.PtrToStringUTF8(Libpq.PQgetvalue(result, 0, 0)) : null;
         }
         finally
@@ -85,14 +87,19 @@ public sealed class NpgsqlTransaction(NpgsqlConnection connection) : IAsyncDispo
     }
 }
 
+public sealed class PostgresException(string? message, string? state) : DbException(message)
+{
+    public override string? SqlState => state;
+}
+
 public sealed class NpgsqlParameter
 {
     public object? Value { get; set; }
 }
 
-public sealed class NpgsqlCommand(string sql, NpgsqlConnection connection, NpgsqlTransaction transaction) : IAsyncDisposable
+public sealed class NpgsqlCommand(string sql, NpgsqlConnection connection, NpgsqlTransaction? transaction = null) : IAsyncDisposable
 {
-    public NpgsqlTransaction Transaction => transaction;
+    public NpgsqlTransaction? Transaction => transaction;
     public List<NpgsqlParameter> Parameters { get; } = [];
 
     public Task<object?> ExecuteScalarAsync() => connection.Execute(sql,
@@ -105,7 +112,7 @@ public sealed class NpgsqlCommand(string sql, NpgsqlConnection connection, Npgsq
 static class Libpq
 {
     const string Library = "libpq.so.5";
-    public const int ConnectionOk = 0, CommandOk = 1, TuplesOk = 2;
+    public const int ConnectionOk = 0, CommandOk = 1, TuplesOk = 2, SqlStateField = 'C';
 
     // Calls that wait for a row lock must not use up the thread pool.
     public static Task<T> Blocking<T>(Func<T> call) => Task.Factory.StartNew(call, TaskCreationOptions.LongRunning);
@@ -116,6 +123,7 @@ static class Libpq
     [DllImport(Library)] public static extern nint PQerrorMessage(nint connection);
     [DllImport(Library)] public static extern void PQfinish(nint connection);
     [DllImport(Library)] public static extern int PQresultStatus(nint result);
+    [DllImport(Library)] public static extern nint PQresultErrorField(nint result, int field);
     [DllImport(Library)] public static extern int PQntuples(nint result);
     [DllImport(Library)] public static extern nint PQgetvalue(nint result, int row, int column);
     [DllImport(Library)] public static extern void PQclear(nint result);

@@ -23,6 +23,7 @@ abstract class Message
 class Ordinary extends Message {}
 class Signed extends Message {}
 class Batched extends Message {}
+class Shared extends Message {}
 class Announced extends Message {}
 
 class TenantStamp implements Stamp\StampInterface
@@ -40,6 +41,21 @@ class Handlers
     public function ordinary(Ordinary $message): void
     {
         method_exists($this, $message->name) ? $this->{$message->name}() : $this->book("$message->name:booked");
+    }
+
+    #[AsMessageHandler]
+    public function sound(Shared $message): void
+    {
+        $this->book('shared:booked');
+    }
+
+    #[AsMessageHandler]
+    public function failsOnce(Shared $message): void
+    {
+        if (!$this->db->fetchOne("SELECT 1 FROM invoices WHERE order_id = 'shared:failed'")) {
+            $this->note('shared:failed');
+            throw new \DomainException('not yet');
+        }
     }
 
     #[AsMessageHandler(sign: true)]
@@ -183,6 +199,7 @@ class Progress
 class DispatchJobs
 {
     public function __construct(
+        private Connection $db,
         private MessageBusInterface $bus,
         #[Autowire(service: 'event.bus')] private MessageBusInterface $eventBus,
     ) {}
@@ -201,8 +218,9 @@ class DispatchJobs
         $this->bus->dispatch(new Ordinary('deduplicated'), [new Stamp\DeduplicateStamp('report')]);
         $this->bus->dispatch(new Ordinary('deduplicated'), [new Stamp\DeduplicateStamp('report')]);
         $this->bus->dispatch(new Signed('signed'));
+        $this->bus->dispatch(new Shared('shared'));
         $this->eventBus->dispatch(new Announced('otherBus'));
 
-        return 0;
+        return $this->db->isConnected() ? throw new \LogicException('publishing has used the database') : 0;
     }
 }
