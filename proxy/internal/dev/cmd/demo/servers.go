@@ -111,3 +111,17 @@ func withRedis(url string, do func(*redis.Client) error) error {
 type silent struct{}
 
 func (silent) Printf(context.Context, string, ...any) {}
+
+// findKeys returns the keys that match a pattern.
+func findKeys(ctx context.Context, url, pattern string) (keys []string, err error) {
+	const pageSize = 1000
+
+	err = withRedis(url, func(client *redis.Client) error {
+		found := client.Scan(ctx, 0, pattern, pageSize).Iterator()
+		for found.Next(ctx) {
+			keys = append(keys, found.Val())
+		}
+		return found.Err()
+	})
+	return keys, err
+}

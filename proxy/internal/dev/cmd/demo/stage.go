@@ -166,7 +166,7 @@ func (s *stage) equip() error {
 	return nil
 }
 
-// forget removes the records of all orders, and the list of replicas.
+// forget removes the records of all orders, the list of replicas, and the search's witnesses.
 func (s *stage) forget() error {
 	if s.servers.Redis != nil {
 		return nil // it goes as a whole
@@ -180,7 +180,10 @@ func (s *stage) forget() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	return deleteKeys(ctx, s.servers.RedisURL, keys)
+
+	witnesses, scanErr := findKeys(ctx, s.servers.RedisURL, memos+"witness:*")
+	deleteErr := deleteKeys(context.WithoutCancel(ctx), s.servers.RedisURL, append(keys, witnesses...)) // also after a slow scan
+	return errors.Join(scanErr, deleteErr)
 }
 
 // finish ends both consumers and makes sure that their queues are empty: what is left there could still be charged,
