@@ -86,7 +86,12 @@ func (c computedCounter) write(out *dto.Metric) {
 // gauge holds its value in a gauge of the Prometheus library. The name and labels come from the series.
 type gauge struct{ prometheus.Gauge }
 
-func (g gauge) write(out *dto.Metric) { _ = g.Write(out) } // never fails
+func (g gauge) write(out *dto.Metric) {
+	var unlabelled dto.Metric
+	_ = g.Write(&unlabelled) // never fails
+
+	out.Gauge = unlabelled.GetGauge()
+}
 
 // computedGauge is a gauge whose value is computed for each scrape.
 type computedGauge func() float64
