@@ -45,6 +45,7 @@ func (p *play) judge() {
 		case safe[id]:
 		case !dropped:
 			p.failf("%s was acknowledged, but is neither done nor a dead letter", id)
+		case p.followsRefusedWaitQueue(d):
 		case !p.unavoidable(d):
 			p.failf("%s, which the replica has to prevent", lost)
 		case !p.announced(d):
@@ -103,6 +104,19 @@ func (p *play) unavoidable(d fakebroker.Drop) bool {
 		return d.Queue == world.Queue && p.forcedReturns(d.At) > max(0, p.value(d.Cause, 20)-broker.ReturnsLimit)
 	}
 	return false
+}
+
+// followsRefusedWaitQueue reports whether a message has reached the delivery limit after a warning that a policy forbids the
+// wait queue which resets its count. Every pause and shutdown then costs a return, as policies.md says.
+func (p *play) followsRefusedWaitQueue(d fakebroker.Drop) bool {
+	if d.Cause != "delivery-limit" || d.Queue != world.Queue {
+		return false
+	}
+
+	waitQueue := config.WaitQueueName(world.Queue, config.ReturnStep)
+	return slices.ContainsFunc(p.Logs(), func(l world.Line) bool {
+		return l.Level == "WARN" && !l.At.After(d.At) && l.Fields["affected_queue"] == waitQueue && l.Fields["action"] == "refuse"
+	})
 }
 
 // couldRescue reports whether a running replica had the message, and had begun its work. A retry that waits in a wait queue is out
