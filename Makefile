@@ -154,6 +154,7 @@ e2e: $(GOTESTSUM) ## test the built binary, the stores and the kit on real serve
 newest-broker: $(GOTESTSUM) ## test dead letters, policies and rollouts on the newest RabbitMQ; needs root (TEST=regexp)
 	@.ci/install
 	@.ci/install databases
+	@.ci/install php-pgsql
 	@.ci/servers sid
 	@$(ON_NEWEST_BROKER) $(SERVER_TEST) -race -tags e2e -p 1 $(CHOSEN) \
 		$(SUITE)/servers/deadletters $(SUITE)/servers/policies $(SUITE)/servers/rollouts

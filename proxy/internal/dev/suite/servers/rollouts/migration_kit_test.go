@@ -122,52 +122,14 @@ func (g *migrationGuide) try(commands string, sidecar *fixture.Replica) (string,
 	return string(out), err
 }
 
-// shopCode is the recipe's shop.php. PHP's own server runs one request at a time, so files serve as its database.
+// shopCode is the recipe's shop.php.
 const shopCode = `<?php
 class InvalidMessage extends Exception {}
 
-if (!class_exists('PDOException')) {
-    class PDOException extends Exception
-    {
-        public ?array $errorInfo = null;
-    }
-}
-
-class FileDatabase
-{
-    public ?array $writes = null;
-
-    public function beginTransaction(): void { $this->writes = []; }
-    public function inTransaction(): bool { return $this->writes !== null; }
-    public function rollBack(): void { $this->writes = null; }
-    public function query(string $statement): void {}
-    public function prepare(string $statement): self { return $this; }
-
-    // The only prepared statement is the inbox's INSERT.
-    public function execute(array $values): void
-    {
-        $row = json_encode($values);
-        if (in_array($row, file('ids', FILE_IGNORE_NEW_LINES), true)) {
-            $duplicate = new PDOException();
-            $duplicate->errorInfo = ['23505', 7];
-            throw $duplicate;
-        }
-        $this->writes['ids'] = $row;
-    }
-
-    public function commit(): void
-    {
-        foreach ($this->writes as $table => $row) {
-            file_put_contents($table, "$row\n", FILE_APPEND);
-        }
-        $this->writes = null;
-    }
-}
-
-function db(): FileDatabase
+function db(): PDO
 {
     static $db;
-    return $db ??= new FileDatabase();
+    return $db ??= new PDO('pgsql:'); // reads libpq's variables
 }
 
 function work(string $routingKey, string $body): void
@@ -180,7 +142,7 @@ function work(string $routingKey, string $body): void
     if ($isBroken && str_starts_with($body, 'invalid')) {
         throw new InvalidMessage();
     }
-    db()->writes['placed'] = $body;
+    db()->prepare('INSERT INTO placed VALUES (?)')->execute([$body]);
 }
 `
 
@@ -197,6 +159,7 @@ http_response_code(200);
 // phpShop serves the page's PHP.
 type phpShop struct {
 	deployment  *fixture.Deployment
+	database    *testkit.Postgres
 	folder, url string
 }
 
@@ -208,8 +171,15 @@ func startPHPShop(d *fixture.Deployment) *phpShop {
 	d.Must(err)
 	d.Cleanup(release)
 
-	shop := &phpShop{deployment: d, folder: d.TempDir(), url: "http://" + addr}
-	for name, text := range map[string]string{"shop.php": shopCode, "worker.php": workerCode, "ids": "", "placed": "", "broken": ""} {
+	database, err := testkit.StartPostgres(d.Ctx)
+	d.Must(err)
+	d.Cleanup(func() { d.Must(database.Close()) })
+
+	shop := &phpShop{deployment: d, database: database, folder: d.TempDir(), url: "http://" + addr}
+	shop.query(shop.recipeBlock("## The table", "sql"))
+	shop.query("CREATE TABLE placed (body text)")
+
+	for name, text := range map[string]string{"shop.php": shopCode, "worker.php": workerCode, "broken": ""} {
 		shop.write(name, text)
 	}
 	for _, name := range []string{"keys.php", "health.php"} {
@@ -219,7 +189,8 @@ func startPHPShop(d *fixture.Deployment) *phpShop {
 	server, err := testkit.StartProgram(d.Ctx, testkit.ProgramOptions{
 		Name:    "php",
 		Path:    php,
-		Args:    []string{"-n", "-d", "display_errors=1", "-S", addr},
+		Args:    []string{"-d", "display_errors=1", "-d", "output_buffering=0", "-S", addr},
+		Env:     database.Environment("postgres"),
 		Dir:     shop.folder,
 		LogPath: filepath.Join(shop.folder, "log"),
 	}, func() error {
@@ -240,9 +211,20 @@ func (p *phpShop) write(name, text string) {
 
 // writeFromRecipe saves the code that the recipe for plain PHP shows under a heading.
 func (p *phpShop) writeFromRecipe(name, heading string) {
-	_, code, _ := strings.Cut(doctest.Section(p.deployment, "docs/2-adopt/recipes/php.md", heading), "```php\n")
+	p.write(name, p.recipeBlock(heading, "php"))
+}
+
+func (p *phpShop) recipeBlock(heading, language string) string {
+	section := doctest.Section(p.deployment, "docs/2-adopt/recipes/php.md", heading)
+	_, code, _ := strings.Cut(section, "```"+language+"\n")
 	code, _, _ = strings.Cut(code, "```")
-	p.write(name, code)
+	return code
+}
+
+func (p *phpShop) query(statement string) string {
+	rows, err := p.database.Query(p.deployment.Ctx, "postgres", statement)
+	p.deployment.Must(err)
+	return rows
 }
 
 // breakScripts makes these scripts, and no others, fail for orders that begin with "failing" or "invalid".
@@ -250,11 +232,8 @@ func (p *phpShop) breakScripts(names ...string) { p.write("broken", fmt.Sprint(n
 
 // placed counts how often the work was done, by body.
 func (p *phpShop) placed() map[string]int {
-	text, err := os.ReadFile(filepath.Join(p.folder, "placed"))
-	p.deployment.Must(err)
-
 	counts := map[string]int{}
-	for body := range strings.FieldsSeq(string(text)) {
+	for body := range strings.FieldsSeq(p.query("SELECT body FROM placed")) {
 		counts[body]++
 	}
 	return counts
