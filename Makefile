@@ -305,6 +305,9 @@ compare: ## compare deduplication methods under failures (TROUBLE=regexp, COMPAR
 docs-check: docs-commands ## run the manual's commands, and the part of make test that checks its links and tables
 	go test -count=1 -run 'Docs|Page|Map|Links|Pictures|Architecture|OpenAPI|Fields' ./proxy ./forward
 
+site: ## build the manual as a site with search, into .cache/site/public; needs Python
+	@.ci/site/build
+
 vulnerabilities: ## look for known vulnerabilities in what the program calls
 	go run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION) .
 

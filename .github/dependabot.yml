@@ -21,3 +21,10 @@ updates:
     groups:
       images:
         patterns: ["*"]
+  - package-ecosystem: pip
+    directory: /.ci/site
+    schedule:
+      interval: weekly
+    groups:
+      site:
+        patterns: ["*"]
