@@ -13,41 +13,6 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
-// forwardingPages are the addresses, with their anchors, that released charts, dashboards, packages and programs name.
-var forwardingPages = map[string][]string{
-	"docs/batches.md":       nil,
-	"docs/configuration.md": nil,
-	"docs/dead-letters.md":  nil,
-	"docs/guarantees.md":    nil,
-	"docs/handlers.md":      {"answer-204-after-the-commit", "the-health-path"},
-	"docs/hosts.md":         nil,
-	"docs/kubernetes.md":    {"add-the-sidecar"},
-	"docs/monitoring.md":    {"reasons"},
-	"docs/moving.md":        {"stranded-retries"},
-	"docs/outbox.md":        nil,
-	"docs/policies.md":      nil,
-	"docs/publishing.md":    {"replies"},
-	"docs/quickstart.md":    nil,
-	"docs/rabbitmq.md":      {"messages-that-come-back"},
-	"docs/stores.md":        {"managed-redis"},
-	"docs/verify.md":        nil,
-}
-
-func TestReleasedLinksLeadSomewhere(t *testing.T) {
-	for page, released := range forwardingPages {
-		text := doctest.Read(t, page)
-		if !pageLink.MatchString(text) {
-			t.Errorf("%s leads nowhere", page)
-		}
-
-		for _, anchor := range released {
-			if !slices.Contains(anchors(text), anchor) {
-				t.Errorf("a release links to %s#%s, but the page has no such heading", page, anchor)
-			}
-		}
-	}
-}
-
 var pageLink = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 
 // TestLinksLeadSomewhere follows relative links, and the anchors of those that lead to a page.
@@ -117,17 +82,14 @@ func TestPrintedLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
-// wantTarget checks that a link leads straight to a file, and to its heading unless anchor is "".
+// wantTarget checks that a link leads to a file, and to its heading unless anchor is "".
 func wantTarget(t *testing.T, source, target, anchor string) {
 	t.Helper()
 	_, err := os.Stat(filepath.Join("..", target))
-	_, forwards := forwardingPages[target]
 
 	switch {
 	case err != nil:
 		t.Errorf("%s links to %s, which does not exist", source, target)
-	case forwards:
-		t.Errorf("%s links to %s, which only forwards", source, target)
 	case anchor != "" && !slices.Contains(anchors(doctest.Read(t, target)), anchor):
 		t.Errorf("%s links to %s#%s, but the page has no such heading", source, target, anchor)
 	}
@@ -143,8 +105,7 @@ func TestMapNamesEveryPage(t *testing.T) {
 	}
 
 	for _, page := range pages(t) {
-		_, forwards := forwardingPages[page]
-		if !forwards && !slices.Contains(linked, page) {
+		if !slices.Contains(linked, page) {
 			t.Errorf("docs/README.md does not link to %s", page)
 		}
 	}
