@@ -14,8 +14,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
-// publishers are the programs in docs/examples/publishers. Each declares the queue "orders" with its client's defaults and sends
-// one order twice.
+// publishers are the programs in docs/examples/publishers. Each declares the durable queue "orders" and sends one order twice.
 var publishers = []struct{ client, interpreter, file string }{
 	{"pika", "/usr/bin/python3", "with_pika.py"},
 	{"amqplib", "node", "with_amqplib.js"},
@@ -32,7 +31,7 @@ var consumeOrders = block{
 	page: "the publishers' setup",
 	mark: "terminal 2 after Ctrl-C, until it says queue=demo part=consumer after=",
 	text: `python3 shop.py &
-LOG_FORMAT=text QUEUES=demo,orders DEDUP_ID_FROM=message-id,header:id ./rabbitonce --env-file shop.env`,
+LOG_FORMAT=text QUEUES=demo,orders DEDUP_ID_FROM=message-id,header:id+header:retries ./rabbitonce --env-file shop.env`,
 }
 
 // tryPublishers runs each publisher against what the quickstart has set up.
@@ -53,6 +52,9 @@ func (u *tutorial) tryPublishers(t *testing.T) {
 		if charges := strings.Count(u.screens(t), "ordered with "+p.client); charges != 1 {
 			t.Fatalf("%s: the order was charged %d times, want once", p.client, charges)
 		}
-		must.Succeed(t, broker.Delete("orders")) // the clients' defaults differ
+
+		// The broker refuses this declaration if the publisher's queue is transient, which RabbitMQ has deprecated.
+		must.Succeed(t, broker.DeclareClassic("orders", nil))
+		must.Succeed(t, broker.Delete("orders")) // the next publisher must declare it too
 	}
 }
