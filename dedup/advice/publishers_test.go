@@ -175,8 +175,8 @@ func pythonMessages() []publisherMessage {
 			`"timelimit": [null, null], "taskset": null, "chord": null}`),
 	}
 	return []publisherMessage{
-		{"Celery", "header:id", celery2, publisherUUID},
-		{"Celery", "json:/id", celery1, publisherUUID},
+		{"Celery", "header:id+header:retries+header:replaced_task_nesting,header:id+header:retries", celery2, publisherUUID + "+0"},
+		{"Celery", "json:/id+json:/retries", celery1, publisherUUID + "+0"},
 	}
 }
 
@@ -275,6 +275,20 @@ func TestPublishersAsTheySend(t *testing.T) {
 				t.Errorf("got %q, %v; want %q", got.Value, found, message.want)
 			}
 		})
+	}
+}
+
+// Celery publishes a retry under the task's ID, and changes only its counter.
+func TestCeleryRetryIsNoDuplicate(t *testing.T) {
+	for _, message := range pythonMessages() {
+		retry := message.envelope
+		retry.Headers["retries"] = int32(1)
+		retry.Body = []byte(strings.Replace(string(retry.Body), `"retries": 0`, `"retries": 1`, 1))
+
+		got, found := id.ParseSources(message.from).Identify(retry)
+		if !found || got.Value == message.want {
+			t.Errorf("%s: got %q, %v; want an ID other than the first attempt's", message.from, got.Value, found)
+		}
 	}
 }
 
