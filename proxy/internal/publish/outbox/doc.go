@@ -13,6 +13,13 @@
 // refused statement is repeated with half of its rows until that row is found. What replicas must know about a failed
 // row is stored in its column error (history.go).
 //
+// Each exchange has its own channel, so that a missing exchange or a frozen queue does not fail the rows of others. A
+// row that the broker has refused for its topic or size is retried alone. New rows with a routing key that was just
+// refused are sent alone too.
+//
+// A relay counts the rows every five seconds, and only up to a limit, so a larger backlog costs no more. The command
+// check counts a failed row whose error cannot be written as waiting.
+//
 // The goroutine of [Relay.Run] owns the connection and all rows, except that each row in flight has a goroutine that
 // waits for its confirm. Run waits for them.
 package outbox

@@ -9,5 +9,23 @@
 // fail a handler, what another writer changes is left out (writers.go), undisturbed messages and a second attempt must
 // confirm the first flaw (confirm.go), and all doubt becomes an open question.
 //
+// The effect of a message is learnt from three messages. It consists of the counts of rows, the sums of numeric columns
+// outside keys, dates, and the counts of rows by short texts, enums, booleans and NULL. If no table holds the key, the
+// remedies also fit a handler that goes by the status of a row.
+//
+// The trials have these rules, beyond the table in docs/2-adopt/verify.md:
+//
+//   - repeat: a change in a column outside the effect is a question, except in update times.
+//   - similar-keys: keys that differ after up to 254 characters can fail a handler. After 500, they only warn.
+//   - no-key only warns, unless DEDUP_MODE=observe or DEDUP_ON_MISSING_ID=forward is set. two-queues always only warns.
+//   - neighbours holds a request at each write and commit. With FORWARD_CONCURRENCY=1 or ORDERING, it only warns. If each
+//     message has its own row, it adds 1 to the amount during the request, and an overwritten 1 is a question. If the
+//     database or the handler refuses that 1, as for an invoice that is paid in full, the column is not tested.
+//   - overtake: a duplicate that is deferred keeps coming for --wait.
+//   - integrity only warns if the table has neither a foreign key nor a check.
+//   - connection and crash end only connections that wait for verify's own lock.
+//   - burst sends 60 messages, 4 at a time, and 60 more that are held until 20 run at once. One write in three fails. Of
+//     several writes of one kind to one table, only this trial disturbs the later ones.
+//
 // Only requests run on other goroutines. They end with their trial.
 package verify

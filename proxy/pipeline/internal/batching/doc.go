@@ -13,7 +13,10 @@
 // A message that has failed, was deferred twice or ever had an unknown outcome is sent alone, so that it cannot make
 // one batch after another fail. All messages are sent alone at the start and after a batch without a success, until a
 // message succeeds. A message that is sent alone takes the plain path, but its request is still a list (transport.go).
-// Batches shrink when they fail (size.go).
+// A message is also sent alone if it is too large or has no claim, under the brake, and shortly after an outage.
+//
+// The size of batches is halved when most of one fails. It grows by one message whenever a full batch succeeds within
+// half of FORWARD_TIMEOUT (size.go).
 //
 // Each batch has one goroutine, which ends when its messages have their results.
 package batching

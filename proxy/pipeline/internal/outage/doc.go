@@ -11,7 +11,9 @@
 //  5. If the probe fails both before and after the service answers a message, the probe is wrong. It is ignored until
 //     it passes.
 //  6. If the probe cannot see an outage that would dead-letter every message, the first sign of an outage holds the
-//     queue. Only a trial ends such a presumed outage.
+//     queue. Only a trial ends such a presumed outage. The first comes within seconds, the second after a minute, and
+//     later ones at most maxPresumedPause apart.
+//  7. The probe is also sent once after the first answer that names a proxy.
 //
 // watch.go has the state of an outage, requests.go what happens around a request, probe.go the probes, gate.go the
 // check that opens the gate, trust.go the tests of the probe itself, and unlisted.go the 2xx answers that confirm
