@@ -12,7 +12,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
-// TestTroubleshootingQuotesTheProgram: each row begins with a part of a string in the product, so that a user can
+// TestTroubleshootingQuotesTheProgram: each row quotes a part of a string in the product, so that a user can
 // search the page for what the program said. "..." stands for a part that varies.
 func TestTroubleshootingQuotesTheProgram(t *testing.T) {
 	const page = "docs/3-run/troubleshooting.md"
@@ -23,14 +23,19 @@ func TestTroubleshootingQuotesTheProgram(t *testing.T) {
 		t.Fatalf("%s has no table", page)
 	}
 
+	column := 0
 	for _, row := range rows {
-		if row[0] == "It says" || row[0] == "---" {
+		if heading := slices.Index(row, "It says"); heading >= 0 {
+			column = heading
+			continue
+		}
+		if row[0] == "---" {
 			continue
 		}
 
-		text, ok := quoted(row[0])
+		text, ok := quoted(row[column])
 		if !ok {
-			t.Errorf("%s has a row that begins with %q instead of one quotation", page, row[0])
+			t.Errorf("%s has a row with %q instead of one quotation", page, row[column])
 			continue
 		}
 

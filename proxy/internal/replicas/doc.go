@@ -5,6 +5,9 @@
 // within a known time. The commands use an [Operator], and need no running replica. The same readings bring a replica
 // the request to retry now (retrynow.go).
 //
+// A silent replica may only have lost the store, so its consumer is no stranger. It counts as dead once a replica runs
+// on its host, and for replicas that started after it fell silent (consumers.go).
+//
 // Every write is a compare-and-swap, and every stored time is by the store's clock. docs/model/pause.pml models the
 // rules, and shows what fails without each.
 package replicas

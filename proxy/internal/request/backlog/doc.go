@@ -7,5 +7,9 @@
 // So in each round of the [Monitor], a replica measures its own work (meter.go), shares that through the store, and
 // compares the work of all replicas with the broker's counts (trend.go, stall.go, strangers.go).
 //
+// A request or job within its time limit counts as movement, unless they keep timing out. Under ORDERING, so does the
+// wait for a retry, until RETRY_MAX_ATTEMPTS requests in a row have failed or been deferred. The speed of another program
+// is unknown, so beside one, any fall of the count is movement.
+//
 // Nothing here changes what happens to a message.
 package backlog

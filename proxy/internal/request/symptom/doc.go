@@ -10,7 +10,11 @@
 //   - the store, whether another replica has finished or attempted them (shared.go);
 //   - the broker, whether they can still be in a queue (waitqueues.go).
 //
-// The replicas also share the oldest of them through memos, so that a restart hides nothing (shared.go).
+// The replicas also share the oldest of them through memos, so that a restart hides little (shared.go). A killed replica
+// has not shared its last round, and messages without a claim are never shared. Both count again when they return.
+//
+// A purged message stays late while the queue has a backlog, in which it could be. If new retries refill its wait queue,
+// it stays late until it would have returned.
 //
 // Nothing here changes what happens to a message.
 package symptom
