@@ -112,7 +112,7 @@ func documentedProxy(t *testing.T) *process.Process {
 // logged. A row may end in "..." where the message goes on.
 func TestMonitoringPageQuotesLogLines(t *testing.T) {
 	source := productSource(t)
-	rows := quotedRows(t, "docs/5-reference/logs.md", "## Logs")
+	rows := quotedRows(t, "docs/5-reference/logs.md", "")
 	logged := regexp.MustCompile(`\.(?:Info|Warn|Error)\(\s*"([^"]+)"`).FindAllStringSubmatch(source, -1)
 	if len(logged) == 0 {
 		t.Fatal("no log line found in the source")
