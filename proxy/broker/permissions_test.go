@@ -49,11 +49,30 @@ func TestPermissionsCommand(t *testing.T) {
 	}
 }
 
-// TestBrokerPageShowsThePermissions: the documented command is the one that the program prints.
-func TestBrokerPageShowsThePermissions(t *testing.T) {
-	want := NeededGrants(loaded(t)).Command("shop", "orders-sidecar")
-	page := strings.ReplaceAll(doctest.Section(t, "docs/5-reference/rabbitmq.md", "## Permissions"), "\\\n  ", "")
-	must.Contain(t, page, want)
+// TestChecklistGrantsThePermissions: its command covers a replica and the dead-letter commands, and no other queue.
+func TestChecklistGrantsThePermissions(t *testing.T) {
+	command := regexp.MustCompile(`set_permissions [^']+'(.+)' '(.+)' '(.+)'`)
+	patterns := command.FindStringSubmatch(doctest.Read(t, "docs/2-adopt/checklist.md"))
+	if patterns == nil {
+		t.Fatal("the checklist has no set_permissions command")
+	}
+
+	const readers = "orders.dead" + readersSuffix
+	needed := NeededGrants(loaded(t, "RABBITMQ_DECLARE=true")).Redriving(readers)
+	needed.configure = append(needed.configure, readers)
+
+	for i, names := range [][]string{needed.configure, needed.write, needed.read} {
+		granted := regexp.MustCompile(patterns[i+1])
+		for _, name := range names {
+			if !granted.MatchString(name) {
+				t.Errorf("%s does not grant %s", granted, name)
+			}
+		}
+
+		if granted.MatchString("orders.eu") {
+			t.Errorf("%s grants another queue", granted)
+		}
+	}
 }
 
 func TestPatternMatchesItsNamesOnly(t *testing.T) {

@@ -49,7 +49,7 @@ const (
 	samplesPerBar  = 3
 	samplesPerRate = 12 // one minute
 
-	// RecordBytes is the size of a record in Redis or a database, as measured in docs/5-reference/stores.md and rounded.
+	// RecordBytes is the size of a record in Redis or a database, as measured in docs/5-reference/performance.md and rounded.
 	RecordBytes = 200
 )
 
