@@ -38,6 +38,9 @@ const (
 type queueCounter func(ctx context.Context, queues []string) broker.QueueCounts
 
 // deadLetterWatch knows how many dead letters wait in each dead-letter queue. It is safe for concurrent use.
+//
+// It does not notice a program that gets dead letters from a classic queue without consuming. Those that a client took
+// before the first count appear when they are returned.
 type deadLetterWatch struct {
 	countQueues queueCounter
 	isDown      func(ctx context.Context, queue string) bool // asks the management API

@@ -4,7 +4,12 @@
 // Envoy and gRPC:
 //
 //   - A message that was refused twice is sent only while the budget has a token. Otherwise it waits again.
-//   - Each further refusal costs a token. Each success and each second brings one.
+//   - Each further refusal costs a token. Each success and each second brings one, up to 50.
+//   - One deferral is forgiven for each 10 minutes of a message's age, and a Retry-After of 10 minutes or more costs
+//     nothing. So a task that is scheduled for tomorrow neither needs nor uses tokens.
 //
-// New messages and scheduled tasks need no token. This package only decides: the pipeline holds the messages.
+// New messages need no token, and neither do those past RETRY_MAX_AGE. An ordered queue has no budget, because its
+// prefetch already limits the refusals.
+//
+// This package only decides: the pipeline holds the messages.
 package refusal

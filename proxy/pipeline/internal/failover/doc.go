@@ -11,7 +11,16 @@
 //
 // While a queue gets no deliveries, its [Watch] compares the counts of its node with those of the other hosts in
 // RABBITMQ_URL. A trial consumer would be a surer test, but could take a message and use up its delivery limit.
-// With a single address, a [Balancer] compares them with those of new connections.
+// The queue moves once the counts have differed for 8 seconds, and for 5 minutes the old host is dialled last.
 //
-// Publishers notice such a node by their missing confirms: see Watchdog in proxy/internal/rabbit/publishconn.
+// With a single address, a move is a new connection to that address. A [Balancer] compares the counts with those of up
+// to three new connections, and only while the queue shows as down or lacks a member.
+//
+// Publishers notice such a node by their missing confirms: see Watchdog in proxy/internal/rabbit/publishconn. With a
+// single address:
+//
+//   - After nacks, a publisher moves only if its node also counts nothing in the refusing queue, because a full queue
+//     counts messages. For an exchange, the first of QUEUES is counted.
+//   - After an overdue confirm, it moves without a further sign. No count tells a leader that is cut off from a stalled
+//     disk.
 package failover

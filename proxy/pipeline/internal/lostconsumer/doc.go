@@ -14,5 +14,16 @@
 //
 // An ordered queue without a single active consumer therefore starts its next consumer only when the count has fallen
 // to 0, or both timeouts have passed (order.go). Every other queue consumes at once, and only shows that the broker keeps
-// messages (kept.go).
+// messages (kept.go). A classic queue does not wait for a consumer that it has already warned of, and neither does a
+// quorum queue that is known to have one member.
+//
+// The wait can end too early in these cases:
+//
+//   - A load balancer resets the connection to a silent node, which hides the silence.
+//   - An election restarts the broker's timeout, and is missed because it takes less than about a second.
+//   - The replica stops, and its successor knows nothing of the loss. A pause does the same if there was an election.
+//
+// With one address and no management API, the status shows the wait only for a queue that has one replica, and is
+// ordered or has a single active consumer. Another program that takes over as the single active consumer looks like a
+// lost one, unless the queue is known to have one member.
 package lostconsumer
