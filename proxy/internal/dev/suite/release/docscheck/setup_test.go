@@ -59,8 +59,7 @@ const definitions = `{
   "users": [
     {"name": "user", "password": "password", "tags": []},
     {"name": "USER", "password": "PASSWORD", "tags": ["administrator"]},
-    {"name": "orders", "password": "example-only", "tags": ["management"]},
-    {"name": "orders-sidecar", "password": "secret", "tags": []}
+    {"name": "orders", "password": "example-only", "tags": ["management"]}
   ],
   "permissions": [
     {"user": "user", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"},
