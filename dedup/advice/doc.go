@@ -16,6 +16,9 @@
 // one. Repeats may be scheduled work if they exceed a tenth of the messages, or if one comes more than 5 times or after
 // 5 minutes.
 //
+// Celery and Rebus publish their own retries under the first attempt's ID. For their messages, the only candidate is the
+// setting that joins the ID with their counters, and the counters are part of the content.
+//
 // Duplicates are found at least 2,500 messages back. A permanent sample of 1,000 values a place finds counters that
 // restart.
 package advice

@@ -24,6 +24,18 @@ const (
 		"If they are recurring jobs, all but the first would be skipped. Inspect some of them"
 )
 
+// The objections to the setting of a retryFormat, which is the first argument of each.
+const (
+	incompleteText = "messages of %[2]s need DEDUP_ID_FROM=%[1]s, but it finds no ID in %[3]d of them. " +
+		"Have their publisher send the missing values"
+
+	mixedText = "%[3]d of %[4]d messages are from %[2]s, and need DEDUP_ID_FROM=%[1]s. " +
+		"Make sure that your setting also identifies the others, or give them a queue of their own"
+
+	chosenIDText = "%[2]s may be a counter, or identify an entity, such as an order. Read the publisher's code. " +
+		"If new work always gets a new ID, and a resend keeps it, use DEDUP_ID_FROM=%[1]s"
+)
+
 // callersText is for messages that have a correlation ID in place of a message ID.
 const callersText = "If callers wait for replies and give each call a random correlation_id, " +
 	"use DEDUP_ID_FROM=message-id,correlation-id. Otherwise have the publisher send a unique message_id"
@@ -57,6 +69,16 @@ func explainUse(messages uint64, facts PlaceFacts) string {
 	}
 	return text +
 		". No ID was repeated, so it is not proven that a duplicate keeps its ID: send one message twice by hand"
+}
+
+// explainRetries says why a format needs its setting, and whether the configured DEDUP_ID_FROM starts with it.
+func explainRetries(format *retryFormat, configured string) string {
+	text := format.name + " publishes a retry under the same ID, so a place without its counter skips retries, even if it is rated fits"
+
+	if strings.HasPrefix(configured+",", format.setting.String()+",") {
+		return text + ". The queue already has the setting for " + format.name
+	}
+	return text + `. Before you change the setting, read "Changing the ID" in the manual`
 }
 
 // explainDoubtful describes a place whose values are unique so far but may not identify the message.

@@ -23,6 +23,7 @@ const (
 // Learner collects statistics on the places of a queue's messages, in about 100 KB per place. It is safe for concurrent
 // use.
 type Learner struct {
+	configured      string // DEDUP_ID_FROM
 	configuredPlace string // the first entry of DEDUP_ID_FROM
 	started         time.Time
 
@@ -30,11 +31,13 @@ type Learner struct {
 	messages uint64
 	contents *placeStats // with the content hash as the value
 	places   map[string]*placeStats
+	retries  []*retryStats // for each of retryFormats that was seen
 }
 
 // NewLearner returns a Learner for a queue with the given DEDUP_ID_FROM.
 func NewLearner(from id.Sources) *Learner {
 	return &Learner{
+		configured:      from.String(),
 		configuredPlace: from.First(),
 		started:         time.Now(),
 		contents:        newPlaceStats(),
@@ -49,6 +52,11 @@ func (l *Learner) Learn(e *id.Envelope) (due bool) {
 	fields := fieldsOf(e)
 	joined := joinedFieldsOf(e, fields)
 	frameworkPlaces := frameworkIDPlaces(fields)
+
+	format := retryFormatOf(e)
+	if format != nil {
+		content = format.withCounters(content, e)
+	}
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -87,6 +95,10 @@ func (l *Learner) Learn(e *id.Envelope) (due bool) {
 		}
 	}
 
+	if format != nil {
+		l.trackFormatLocked(format).add(e, fields, content, minute)
+	}
+
 	return l.messages%minMessages == 0 && isPowerOfTwo(l.messages/minMessages)
 }
 
@@ -98,6 +110,9 @@ func (l *Learner) rotateWindowsLocked() {
 	for _, stats := range l.places {
 		stats.rotateWindow()
 	}
+	for _, stats := range l.retries {
+		stats.ids.rotateWindow()
+	}
 }
 
 // trackPlaceLocked returns the statistics of a place, and creates them if needed.
@@ -108,6 +123,20 @@ func (l *Learner) trackPlaceLocked(place string) *placeStats {
 		stats = newPlaceStats()
 		l.places[place] = stats
 	}
+	return stats
+}
+
+// trackFormatLocked returns the statistics of a format, and creates them if needed.
+func (l *Learner) trackFormatLocked(format *retryFormat) *retryStats {
+	for _, stats := range l.retries {
+		if stats.format == format {
+			return stats
+		}
+	}
+
+	stats := &retryStats{format: format, ids: newPlaceStats()}
+	stats.ids.base = format.idPlace
+	l.retries = append(l.retries, stats)
 	return stats
 }
 
@@ -129,8 +158,14 @@ func (l *Learner) Advice() Advice {
 	facts = withoutNeedlessJoins(facts)
 	slices.SortFunc(facts, l.comparePlaces)
 
-	advice := advise(l.messages, l.contents.repeats, facts)
-	advice.Text += explainLate(facts, l.configuredPlace)
+	var advice Advice
+	if len(l.retries) > 0 && l.messages >= minMessages {
+		advice = adviseWithRetries(l.messages, l.contents.repeats, facts, l.retries, l.configured)
+	} else {
+		advice = advise(l.messages, l.contents.repeats, facts)
+	}
+
+	advice.Text += explainLate(advice.Places, l.configuredPlace)
 	return advice
 }
 

@@ -12,7 +12,7 @@ type placeStats struct {
 	lateRepeats uint64  // repeats after lateMinutes or more
 	ownIDs      uint64  // messages for which isOwnID was true
 	overlaps    string  // another place that held a part of the value, such as the customer
-	base        string  // if the place joins a field with the routing key or type: the place of that field
+	base        string  // if the place joins a field with the routing key, type or counters: the place of that field
 
 	current    map[uint64]occurrence // the newer half of the window
 	previous   map[uint64]occurrence // the older half of the window
