@@ -10,6 +10,7 @@ from pathlib import Path
 import yaml
 from navigation import navigation
 from pages import convert, page_name
+from search import index_rows
 
 HERE = Path(".ci/site")
 WORK = Path(".cache/site")
@@ -37,9 +38,11 @@ def main() -> None:
     configuration["nav"] = navigation()
     write(WORK / "mkdocs.yml", yaml.safe_dump(configuration))
 
-    zensical = subprocess.run([sys.executable, "-m", "zensical", "build", "--strict"], cwd=WORK, check=False)
+    zensical = subprocess.run([sys.executable, "-S", "-m", "zensical", "build", "--strict"], cwd=WORK, check=False)
     if zensical.returncode != 0:
         raise SystemExit("site: Zensical failed; its reasons are above")
+
+    index_rows(PUBLIC / "search.json")
 
     for source in sources:
         if source.suffix == ".md" and source.is_relative_to("docs"):

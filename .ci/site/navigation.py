@@ -26,7 +26,7 @@ def entry(page: Path) -> dict:
     """A folder's README becomes a section, with the pages of that folder that it links to."""
     name = str(page_name(page))
     if page.name != "README.md":
-        return {title(page): name}
+        return {title(page).removeprefix("Rabbitonce"): name}  # alerts' names are too wide with it
 
     linked = linked_pages(local_links(page, parse(page)))
     children = [entry(child) for child in linked if child.parent == page.parent and child != page]

@@ -94,6 +94,8 @@ def convert_markdown(page: Path) -> tuple[str, list[Path]]:
             blocks.append(heading(block, anchors))
         elif block.type == "fence":
             blocks.append(fence(block.info, block.content))
+        elif block.type == "table":
+            blocks.append(table(block))
         else:
             blocks.append(render(block))
 
@@ -112,6 +114,26 @@ def heading(node: SyntaxTreeNode, anchors: Counter[str]) -> str:
 
     level = int(node.tag[1])
     return f"{'#' * level} {node.children[0].content} {{#{anchor}{number}}}"
+
+
+def table(node: SyntaxTreeNode) -> str:
+    """Gives each row an anchor for the search, and each cell its column's name for narrow screens."""
+    header, *rows = rows_of(node)
+
+    for row in rows:
+        row.attrs["id"] = row_anchor(row)
+        for column, cell in zip(header.children, row.children):
+            cell.attrs["data-column"] = text_of(column)
+
+    return render(node)
+
+
+def rows_of(node: SyntaxTreeNode) -> list[SyntaxTreeNode]:
+    return [part for part in node.walk() if part.type == "tr"]
+
+
+def row_anchor(row: SyntaxTreeNode) -> str:
+    return f"line-{row.map[0] + 1}"
 
 
 def fence(language: str, code: str) -> str:

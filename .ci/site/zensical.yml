@@ -1,7 +1,7 @@
 # build.py adds the navigation. .ci/module sets site_url.
 site_name: rabbitonce
 site_description: A sidecar that POSTs RabbitMQ messages to an HTTP service, once per message ID
-site_url: ""
+site_url: null
 docs_dir: pages
 site_dir: public
 use_directory_urls: false
@@ -12,7 +12,7 @@ theme:
   font: false
   favicon: favicon.svg
   icon: {logo: lucide/rabbit}
-  features: [content.code.copy, navigation.footer, navigation.indexes, navigation.path, search.highlight]
+  features: [content.code.copy, navigation.footer, navigation.indexes, navigation.path]
   palette:
     - {media: "(prefers-color-scheme: light)", scheme: default, toggle: {icon: lucide/sun, name: Switch to dark mode}}
     - {media: "(prefers-color-scheme: dark)", scheme: slate, toggle: {icon: lucide/moon, name: Switch to light mode}}
