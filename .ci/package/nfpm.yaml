@@ -19,6 +19,11 @@ contents:
   - {src: completions/rabbitonce.fish, dst: /usr/share/fish/vendor_completions.d/rabbitonce.fish}
   - {src: completions/rabbitonce.zsh, dst: /usr/share/zsh/vendor-completions/_rabbitonce, packager: deb}
   - {src: completions/rabbitonce.zsh, dst: /usr/share/zsh/site-functions/_rabbitonce, packager: rpm}
+  # Minimal systems discard what a package puts into /usr/share/doc.
+  - {src: docs, dst: /usr/share/rabbitonce/docs, type: tree}
+  - {src: charts, dst: /usr/share/rabbitonce/charts, type: tree}
+  - {src: compose.yaml, dst: /usr/share/rabbitonce/compose.yaml}
+  - {src: ../../rabbitonce/docs, dst: /usr/share/doc/rabbitonce/docs, type: symlink}
   - {src: LICENSE, dst: /usr/share/doc/rabbitonce/copyright}
 scripts:
   postinstall: postinstall

@@ -45,6 +45,9 @@ NO_COLOR turns off colours, wrapping and the line of progress on a terminal.
 The settings of the systemd unit.
 Commands other than run and verify read them too, unless the environment is a complete configuration or
 \-\-env\-file is given.
+.TP
+.I /usr/share/rabbitonce/docs
+The manual, with the pages that messages name. It begins at README.md.
 .SH SEE ALSO
 .BR systemd.exec (5)
 `

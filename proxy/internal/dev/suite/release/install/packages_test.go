@@ -32,6 +32,7 @@ func TestPackages(t *testing.T) {
 		dir := t.TempDir()
 		expect(t, dir, `tar xf `+dist+`/*1.0.0*.tar.gz; echo "<" * ">"`, "< rabbitonce-1.0.0-linux-"+runtime.GOARCH+" >")
 		expect(t, dir, `cd *; test -s rabbitonce.service -a -s rabbitonce.1 -a -s completions/rabbitonce.zsh; ./rabbitonce config --env-file environment`, "127.0.0.1:8080/orders")
+		wantNamedPages(t, dir+"/rabbitonce-1.0.0-linux-"+runtime.GOARCH)
 	})
 	for format, manager := range map[string]struct{ install, remove string }{
 		"deb": {`dpkg --root=$PWD --log=/dev/null --path-include='*' --install `, `dpkg --root=$PWD --log=/dev/null --remove rabbitonce`},
@@ -50,6 +51,8 @@ func TestPackages(t *testing.T) {
 			expect(t, root, `cat usr/share/bash-completion/completions/rabbitonce`, "__start_rabbitonce")
 			expect(t, root, `cat usr/share/zsh/*/_rabbitonce`, "#compdef rabbitonce")
 			expect(t, root, `cat usr/share/fish/vendor_completions.d/rabbitonce.fish`, "complete -c rabbitonce")
+			wantNamedPages(t, root+"/usr/share/rabbitonce")
+			wantNamedPages(t, root+"/usr/share/doc/rabbitonce")
 			useInstalled(t, root, format)
 
 			shell(t, root, `rm systemctl.log; `+manager.install+dist+"/*1.0.1*."+format)
@@ -68,6 +71,17 @@ func TestPackages(t *testing.T) {
 			shell(t, root, "cmp"+files)
 		})
 	}
+}
+
+// wantNamedPages checks that every user can read each page that the program names, by its path from dir.
+func wantNamedPages(t *testing.T, dir string) {
+	t.Helper()
+
+	for page := range strings.FieldsSeq(shell(t, dir, `grep -aoP 'docs/(?![\w/-]*docs/)[\w/-]+\.md' "$PROGRAM" | sort -u`)) {
+		shell(t, dir, `cmp "$REPOSITORY"/`+page+` `+page)
+	}
+
+	must.Equal(t, "files that not everyone can read", "", shell(t, dir, `find docs/ ! -perm -o=r`))
 }
 
 // useInstalled edits the packaged settings, deduplicates a queue, and runs the commands with an empty environment.
