@@ -97,6 +97,7 @@ job-servers: e2e ## test on Debian's RabbitMQ, Redis and databases
 job-newest-broker: newest-broker ## test on the newest RabbitMQ
 
 job-stacks: APPLICATIONS = trac
+job-stacks: PAGE_FLAGS = -skip TestSiteInABrowser
 job-stacks: php-fpm page applications ## test beside php-fpm, a browser and Trac
 
 job-release: docs-commands install-check ## run the manual's commands, and install the packages
@@ -190,10 +191,10 @@ applications: $(GOTESTSUM) ## test the manual's settings for real applications u
 	@.ci/applications $(APPLICATIONS)
 	@$(SERVER_TEST) -tags stacks -run '(?i)^Test($(subst $() ,|,$(strip $(APPLICATIONS))))' $(SUITE)/stacks/applications
 
-page: $(GOTESTSUM) ## test the status page in a browser; screenshots go to .cache/page
+page: site $(GOTESTSUM) ## test the status page and the manual's site in a browser; screenshots go to .cache/page
 	@.ci/install
 	@.ci/install browser
-	@$(SERVER_TEST) -tags stacks $(SUITE)/stacks/browser
+	@$(SERVER_TEST) -tags stacks $(PAGE_FLAGS) $(SUITE)/stacks/browser
 
 docs-commands: ## run the manual's commands; needs root
 	@.ci/install rabbitmq redis php node curl clients
@@ -254,6 +255,12 @@ identity: $(GOTESTSUM) ## test shared IDs with an inbox, idempotency libraries a
 	@.ci/install examples
 	@.ci/install clients
 	@$(SERVER_TEST) -tags stacks $(CHOSEN) $(SUITE)/stacks/identity
+
+hosting: ## give a clone of the last commit an address with .ci/module, and test that clone
+	rm -rf --one-file-system .cache/hosted
+	git clone --quiet . .cache/hosted
+	.cache/hosted/.ci/module github.com/an-owner-with-a-rather-long-name/rabbitonce
+	make -C .cache/hosted check names alerts charts page
 
 repeat: RUNS = 20
 repeat: $(GOTESTSUM) ## repeat the tests in virtual time, to find those that fail by chance (RUNS=20, TEST=regexp)
