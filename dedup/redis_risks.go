@@ -7,6 +7,9 @@ import (
 	"rabbitonce/dedup/claimtable"
 )
 
+// manualAddress is the program's manual.Address, which this library cannot import. .ci/module sets both.
+const manualAddress = ""
+
 // Risks returns the settings by which a Redis server can lose records. An unknown setting is no risk.
 func (s Server) Risks() (risks []claimtable.Warning) {
 	const effect = ", and duplicates of their messages are processed again"
@@ -22,7 +25,7 @@ func (s Server) Risks() (risks []claimtable.Warning) {
 		remedy := s.HowToSet("appendonly", "yes")
 		if s.Managed {
 			remedy = "turn on your provider's persistence; if it has none, use DEDUP_STORE=sql, " +
-				"or replicas with DEDUP_WAIT_REPLICAS (docs/5-reference/stores.md#managed-redis)"
+				"or replicas with DEDUP_WAIT_REPLICAS (" + manualAddress + "docs/5-reference/stores.md#managed-redis)"
 		}
 		risks = append(risks, claimtable.Warning{
 			Cause:  "Redis has appendonly no: a restart or crash loses the records that no snapshot holds" + effect,

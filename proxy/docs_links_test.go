@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
@@ -67,7 +68,8 @@ func TestPrintedLinksLeadSomewhere(t *testing.T) {
 			return err
 		}
 
-		for _, match := range address.FindAllStringSubmatch(doctest.Read(t, path), -1) {
+		text := strings.ReplaceAll(doctest.Read(t, path), manual.Address, "")
+		for _, match := range address.FindAllStringSubmatch(text, -1) {
 			wantTarget(t, path, match[1], match[2])
 			followed++
 		}

@@ -8,6 +8,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/rabbit/members"
 	"rabbitonce/proxy/internal/rabbit/policy"
@@ -239,7 +240,8 @@ func (c *queueCheck) checkFederatedDeadLetters() []finding {
 
 	message := "the policy " + policyName + " federates this queue, " +
 		"but the upstream's dead letters stay there and are not counted here"
-	const remedy = "before you retire the upstream broker, shovel its dead letters: see docs/4-options/moving.md"
+	const remedy = "before you retire the upstream broker, shovel its dead letters: see " +
+		manual.Address + "docs/4-options/moving.md"
 	return []finding{findingSubject("dead letters "+name).warn(message, remedy)}
 }
 

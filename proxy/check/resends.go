@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/base/manual"
 )
 
 // suggestNoResends names the missing settings for a service that does its work again for every request. A service whose
@@ -27,5 +28,6 @@ func suggestNoResends(subject findingSubject, client *forward.Client, cfg *forwa
 	}
 
 	return []finding{subject.newFinding(levelInfo, "a message can be sent again although its work was done",
-		"unless the service has an inbox, set "+strings.Join(settings, " and ")+" (docs/2-adopt/unchanged-application.md)")}
+		"unless the service has an inbox, set "+strings.Join(settings, " and ")+" ("+
+			manual.Address+"docs/2-adopt/unchanged-application.md)")}
 }

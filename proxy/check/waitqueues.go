@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/base/remedy"
 )
 
@@ -81,7 +82,8 @@ func (c *queueCheck) explainDifference(subject findingSubject, name string, diff
 	messages, _, err := broker.CountQueue(c.conn, name, broker.AccessConfigure)
 	if err == nil && messages > 0 {
 		message += fmt.Sprintf(". It holds %d message(s), which may never return by themselves", messages)
-		advice = "move its messages to " + remedy.Prose(c.queue.Name) + " (docs/4-options/moving.md#stranded-retries), and " + advice
+		advice = "move its messages to " + remedy.Prose(c.queue.Name) + " (" +
+			manual.Address + "docs/4-options/moving.md#stranded-retries), and " + advice
 	}
 	return subject.fail(message, noRemedy).advise(advice)
 }

@@ -11,6 +11,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/tools/terminal"
 )
@@ -36,8 +37,12 @@ Then check them, and run:
 
 Each message needs a unique message_id. If its ID is elsewhere, set
 DEDUP_ID_FROM. Let your handler answer 204 after its commit.
-The manual begins at docs/README.md, and has a recipe for each framework.
-If you cannot change the service, see docs/2-adopt/unchanged-application.md.
+
+The manual has a recipe for each framework. It begins at
+  ` + manual.Address + `docs/README.md
+If you cannot change the service, see
+  ` + manual.Address + `docs/2-adopt/unchanged-application.md
+The packages install the manual in /usr/share/rabbitonce/docs.
 
 `
 
@@ -228,5 +233,6 @@ func settingHelp(setting config.Setting) string {
 		help += row("set to", override.Value+" by "+override.By)
 	}
 
-	return help + "\nIn the manual: docs/5-reference/configuration.md,\nunder \"" + headingsBySetting()[setting.Name] + "\"\n"
+	return help + "\nIn the manual: " +
+		manual.Address + "docs/5-reference/configuration.md,\nunder \"" + headingsBySetting()[setting.Name] + "\"\n"
 }

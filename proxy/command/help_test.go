@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/dev/kit/configtest"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/tools/terminal"
@@ -44,6 +45,7 @@ func TestHelpFitsEightyColumns(t *testing.T) {
 	}
 
 	for line := range strings.SplitSeq(strings.Join(texts, ""), "\n") {
+		line = strings.ReplaceAll(line, manual.Address, "") // a URL is never broken
 		if terminal.Width(line) > helpColumns {
 			t.Errorf("too long: %s", line)
 		}

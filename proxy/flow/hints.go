@@ -6,6 +6,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/request/hint"
 )
 
@@ -23,7 +24,7 @@ func (f Failure) hint(setup hint.Setup) string {
 		return "messages have no ID where DEDUP_ID_FROM looks: " + MissingIDRemedy + hint.HashCaveat
 	case f.Reason == dedup.ReasonConflict:
 		return "messages with the same ID have different bodies: DEDUP_ID_FROM names a field that is not unique, " +
-			"or a publisher reuses its IDs after a restore (see docs/3-run/replays.md)"
+			"or a publisher reuses its IDs after a restore (see " + manual.Address + "docs/3-run/replays.md)"
 
 	case f.OfJob && f.wasCutOff():
 		return "accepted jobs fall silent: " +

@@ -3,6 +3,8 @@ package status
 import (
 	"fmt"
 	"time"
+
+	"rabbitonce/proxy/internal/base/manual"
 )
 
 // sharedIDs returns a notice until a day after different messages last had the same ID.
@@ -14,7 +16,7 @@ func sharedIDs(s Snapshot) *Notice {
 
 	advice := report.Advice()
 	if report.OtherBody > 0 && report.Cure == "" {
-		advice += " If a publisher reuses its IDs after a restore, follow docs/3-run/replays.md instead."
+		advice += " If a publisher reuses its IDs after a restore, follow " + manual.Address + "docs/3-run/replays.md instead."
 	}
 
 	return &Notice{

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/rabbit/publishconn"
 )
 
@@ -21,7 +22,7 @@ var (
 
 	errUnroutable   = errors.New("the broker returned the message as unroutable: was the queue deleted?")
 	errInequivalent = errors.New("the queue exists with other arguments: " +
-		"move its messages to the source queue (docs/4-options/moving.md#stranded-retries), " +
+		"move its messages to the source queue (" + manual.Address + "docs/4-options/moving.md#stranded-retries), " +
 		"delete it when it is empty by `rabbitmqctl list_queues name messages`, " +
 		"and rabbitonce declares it again; until then messages wait where they are")
 )

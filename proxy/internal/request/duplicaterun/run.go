@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/base/remedy"
 )
 
@@ -19,7 +20,7 @@ const (
 
 // Remedy says what to do about a run. QUEUE stands for the queue's name.
 const Remedy remedy.Text = "If a publisher has only resent them, do nothing. " +
-	"If their work is still missing, as after a restore, follow docs/3-run/replays.md. " +
+	"If their work is still missing, as after a restore, follow " + manual.Address + "docs/3-run/replays.md. " +
 	"Forget only the IDs whose work is missing, or work may be done twice. " +
 	"To count the records of such a list, run `rabbitonce forget QUEUE --done --ids FILE --dry-run`."
 

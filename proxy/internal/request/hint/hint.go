@@ -8,13 +8,15 @@ import (
 	"regexp"
 
 	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/request/batchcodec"
 	"rabbitonce/proxy/internal/request/proxyprobe"
 )
 
 // Conflict explains the status 409.
 const Conflict = "409 has two meanings. If the work is still in progress, change nothing: the message is retried. " +
-	"If it goes on, an idempotency library may have kept the key of failed work: see docs/4-options/idempotency-libraries.md. " +
+	"If it goes on, an idempotency library may have kept the key of failed work: see " +
+	manual.Address + "docs/4-options/idempotency-libraries.md. " +
 	"Only if your service answers 409 solely for finished work, add 409 to your successes, " +
 	"as in FORWARD_STATUS_DONE=204,409 or FORWARD_STATUS_DONE=200-299,409: otherwise that loses messages"
 

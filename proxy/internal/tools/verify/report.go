@@ -9,6 +9,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/base/format"
+	"rabbitonce/proxy/internal/base/manual"
 )
 
 // The errors of [Report.Err].
@@ -216,7 +217,7 @@ func (p problem) paragraphs() []paragraph {
 func (r *Report) notes() (notes []string) {
 	if len(r.Problems) > 0 {
 		notes = append(notes, "A key is a message's ID, which the handler gets in the header Idempotency-Key. "+
-			"See docs/2-adopt/verify.md.")
+			"See "+manual.Address+"docs/2-adopt/verify.md.")
 	}
 	return append(notes, "verify sees only this database: not remote calls, mail, files or other databases.")
 }

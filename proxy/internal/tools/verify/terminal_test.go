@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/ptytest"
 	"rabbitonce/proxy/internal/tools/terminal"
@@ -22,6 +23,7 @@ func shown(report *Report) string {
 
 func TestATerminalEndsWithTheFlaws(t *testing.T) {
 	words := func(n int) string { return strings.TrimSpace(strings.Repeat("word ", n)) }
+	link := terminal.Hang("", "See "+manual.Address+"docs/2-adopt/verify.md.", 80)
 
 	output := shown(&Report{
 		Lines: []Line{{levelOK, "repeat", words(14)}, {levelFail, "burst", "work is repeated"}},
@@ -45,8 +47,7 @@ Flaw: work is repeated
   trials  burst
 
 A key is a message's ID, which the handler gets in the header Idempotency-Key.
-See docs/2-adopt/verify.md.
-verify sees only this database: not remote calls, mail, files or other
+`+link+`verify sees only this database: not remote calls, mail, files or other
 databases.
 
 FAILED: 1 flaw. Run verify again after each change: one can hide another.

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/base/warning"
 )
 
@@ -30,5 +31,5 @@ func (w *ReplyWatch) check(d *broker.Delivery) {
 	w.warned.Store(true)
 	w.Warnings.Warn("a message has reply_to, but REPLY_TO is not set: its caller gets no reply from rabbitonce",
 		"hint", "unless the service replies over its own connection, set REPLY_TO=amq.* and FORWARD_STATUS_DONE=201,204, "+
-			"and answer callers with 201 (docs/2-adopt/replies.md)")
+			"and answer callers with 201 ("+manual.Address+"docs/2-adopt/replies.md)")
 }

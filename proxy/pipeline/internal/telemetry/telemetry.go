@@ -19,6 +19,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/base/logthrottle"
+	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/request/duplicaterun"
 	"rabbitonce/proxy/internal/request/failure"
@@ -274,7 +275,8 @@ func (t *Telemetry) RecordLost(m *message.Message) {
 	t.log.Warn("the record of a retried message is gone: duplicates of finished messages may be processed again",
 		"id", m.LogID(),
 		"hint", "if the queue has moved to another vhost or name, set DEDUP_CONSUMER to the old {vhost}/{queue}, "+
-			"and keep the store and DEDUP_PREFIX: see docs/4-options/moving.md. Otherwise the store has lost the record")
+			"and keep the store and DEDUP_PREFIX: see "+
+			manual.Address+"docs/4-options/moving.md. Otherwise the store has lost the record")
 }
 
 // Retrying logs that an attempt will be repeated after delay. It logs at most one line in ten seconds.

@@ -18,6 +18,26 @@ func TestGoInstallFromAClone(t *testing.T) {
 	shell(t, dir, `git tag v1.2.3; `+install+`.`)
 	expect(t, dir, `.cache/rabbitonce version`, "rabbitonce 1.2.3\n")
 
-	shell(t, dir, `.ci/module example.com/fork/rabbitonce; `+install+`-pgo=off .`)
+	shell(t, dir, `.ci/module https://github.com/First-Owner/rabbitonce.git`)
+	wantAddress(t, dir, "https://first-owner.github.io/rabbitonce/")
+
+	shell(t, dir, `.ci/module example.com/fork/rabbitonce https://manual.example.com; `+install+`-pgo=off .`)
 	expect(t, dir, `go version -m .cache/rabbitonce`, "mod\texample.com/fork/rabbitonce")
+	expect(t, dir, `.cache/rabbitonce help`, "https://manual.example.com/docs/README.md")
+	wantAddress(t, dir, "https://manual.example.com/")
+	shell(t, dir, `! git grep -i first-owner -- ':!*/source_test.go'`)
+	expect(t, dir, `cat proxy/tracing/uploader.go`, `userAgent: "rabbitonce`)
+}
+
+// wantAddress checks that a clone names the manual by this address.
+func wantAddress(t *testing.T, dir, address string) {
+	t.Helper()
+
+	for _, file := range []string{"proxy/internal/base/manual/manual.go", "dedup/redis_risks.go", ".ci/site/zensical.yml"} {
+		expect(t, dir, "cat "+file, `"`+address+`"`)
+	}
+
+	for _, file := range []string{"values.yaml", "templates/_defaults.tpl", "templates/prometheusrule.yaml", "files/rabbitonce.rules.yaml"} {
+		expect(t, dir, "cat charts/rabbitonce/"+file, address+"docs/runbooks")
+	}
 }

@@ -17,7 +17,7 @@ func TestProfileHoldsNoPathOfAMachine(t *testing.T) {
 	text, err := exec.CommandContext(t.Context(), "go", "tool", "pprof", "-symbolize=none", "-raw", profile).Output()
 	must.Succeed(t, err)
 
-	must.Contain(t, string(text), " rabbitonce/forward/")
+	must.Contain(t, string(text), "/forward/post.go") // under whatever name the module had
 	for word := range strings.FieldsSeq(string(text)) {
 		if strings.HasPrefix(word, "/") {
 			t.Errorf("the profile has the absolute path %s: renew it with make pgo", word)

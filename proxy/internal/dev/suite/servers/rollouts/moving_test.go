@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/fixture"
 	"rabbitonce/proxy/internal/dev/kit/must"
@@ -237,7 +238,7 @@ func (m *brokerMove) freeStrandedRetries() {
 	m.publishToTarget(waitQueue, stranded...)
 
 	must.Contain(m.T, m.shell("! rabbitonce check"),
-		"It holds 8 message(s)", "move its messages to orders (docs/4-options/moving.md#stranded-retries)")
+		"It holds 8 message(s)", "move its messages to orders ("+manual.Address+"docs/4-options/moving.md#stranded-retries)")
 
 	m.follow("## Stranded retries")
 	m.Answered(stranded...)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
@@ -74,6 +75,7 @@ func compare(t *testing.T, path, got string) {
 
 func (term *terminal) masked() string {
 	text := strings.TrimSuffix(term.transcript.String(), "\n")
+	text = strings.ReplaceAll(text, manual.Address, "") // forks share the transcripts
 	for _, m := range term.masks {
 		text = m.pattern.ReplaceAllString(text, m.replacement)
 	}

@@ -10,6 +10,8 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
 
+const modulePrefix = "rabbitonce/"
+
 // productAllocations counts the allocations so far whose innermost caller in this module is product code.
 func productAllocations() (total int64) {
 	runtime.GC()
@@ -20,10 +22,11 @@ func productAllocations() (total int64) {
 	for _, record := range records[:n] {
 		frames := runtime.CallersFrames(record.Stack())
 		frame, more := frames.Next()
-		for more && !strings.HasPrefix(frame.Function, "rabbitonce/") {
+		for more && !strings.HasPrefix(frame.Function, modulePrefix) {
 			frame, more = frames.Next()
 		}
-		if strings.HasPrefix(frame.Function, "rabbitonce/") && !strings.Contains(frame.Function, "/kit/") && !strings.Contains(frame.Function, "/suite/") {
+		if strings.HasPrefix(frame.Function, modulePrefix) &&
+			!strings.Contains(frame.Function, "/kit/") && !strings.Contains(frame.Function, "/suite/") {
 			total += record.AllocObjects
 		}
 	}
