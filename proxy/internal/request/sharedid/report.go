@@ -93,5 +93,5 @@ func (r *Report) Advice() remedy.Text {
 		text += "Then run `rabbitonce redrive QUEUE --reason conflict` to do their work. " +
 			"Before that, discard the dead letters that are only resends of an event."
 	}
-	return text + " Read " + manual.Address + "docs/5-reference/message-ids.md#shared-ids first."
+	return text + " Read " + manual.Address + "docs/2-adopt/conflicts.md#conflicts first."
 }
