@@ -25,7 +25,7 @@ func NewMetrics(r prometheus.Registerer, version string) *Metrics {
 	buildInfo.Set(1)
 
 	return &Metrics{
-		StoreUp:  registry.Gauge("store_up", "1 while the store answers.", nil),
+		StoreUp:  registry.Factory.NewGauge(prometheus.GaugeOpts{Name: "rabbitonce_store_up", Help: "1 while the store answers."}),
 		registry: registry,
 	}
 }
