@@ -14,12 +14,13 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/tools/deadletters"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
+	"rabbitonce/proxy/internal/tools/terminal"
 )
 
 // editor returns the command line of the operator's editor, or "". On a terminal, the default is vi.
 func (c *deadLetterCall) editor() string {
 	chosen := cmp.Or(c.getenv("VISUAL"), c.getenv("EDITOR"))
-	if chosen != "" || !isTerminal(os.Stdin) || !isTerminal(os.Stderr) {
+	if chosen != "" || !terminal.Is(os.Stdin) || !terminal.Is(os.Stderr) {
 		return chosen
 	}
 
@@ -27,17 +28,6 @@ func (c *deadLetterCall) editor() string {
 		return ""
 	}
 	return "vi"
-}
-
-// isTerminal reports whether file is a character device other than the null device.
-func isTerminal(file *os.File) bool {
-	info, err := file.Stat()
-	if err != nil {
-		return false
-	}
-
-	null, _ := os.Stat(os.DevNull) // SameFile accepts nil
-	return info.Mode()&os.ModeCharDevice != 0 && !os.SameFile(info, null)
 }
 
 // getenv returns the value of a variable in the command's environment, or "".

@@ -4,23 +4,18 @@ import (
 	"io"
 	"os"
 
-	"golang.org/x/term"
+	"rabbitonce/proxy/internal/tools/terminal"
 )
 
 // HasTerminal reports whether an operator can be asked, even if standard input is a pipe.
 func (h Host) HasTerminal() bool {
-	return isTerminal(h.Stdin()) || h.Input == nil && isTerminal(os.Stderr)
+	return terminal.Is(h.Stdin()) || h.Input == nil && terminal.Is(os.Stderr)
 }
 
 // OpenTerminal returns what the operator types. Call it only if [Host.HasTerminal].
 func (h Host) OpenTerminal() (io.ReadCloser, error) {
-	if isTerminal(h.Stdin()) {
+	if terminal.Is(h.Stdin()) {
 		return io.NopCloser(h.Stdin()), nil
 	}
 	return os.Open("/dev/tty")
-}
-
-func isTerminal(stream io.Reader) bool {
-	file, isFile := stream.(*os.File)
-	return isFile && term.IsTerminal(int(file.Fd()))
 }

@@ -59,8 +59,8 @@ func Simulate(out io.Writer, columns int) *Screen {
 	return &Screen{out: out, columns: func() int { return columns }}
 }
 
-// Is reports whether stream is a terminal.
-func Is(stream io.Writer) bool {
+// Is reports whether stream, a reader or a writer, is a terminal.
+func Is(stream any) bool {
 	file, isFile := stream.(*os.File)
 	return isFile && term.IsTerminal(int(file.Fd()))
 }

@@ -1,6 +1,10 @@
 package main
 
-import "os"
+import (
+	"os"
+
+	"rabbitonce/proxy/internal/tools/terminal"
+)
 
 // palette colours text by its kind: one colour each for a charge, a skip and trouble.
 type palette bool
@@ -35,6 +39,5 @@ func (p palette) paint(color, text string) string {
 
 // wantsColor is true for a terminal, unless NO_COLOR is set (https://no-color.org) or the terminal is dumb.
 func wantsColor(out *os.File, getenv func(string) string) bool {
-	info, err := out.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0 && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb"
+	return terminal.Is(out) && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb"
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/ptytest"
 )
 
 // write prints an event of each kind and a table.
@@ -81,9 +82,7 @@ func TestWantsColor(t *testing.T) {
 	file, err := os.Create(filepath.Join(t.TempDir(), "out"))
 	must.Succeed(t, err)
 	defer file.Close()
-	device, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0) // a character device, as a terminal is
-	must.Succeed(t, err)
-	defer device.Close()
+	device := ptytest.Open(t).File
 	for _, test := range []struct {
 		name string
 		out  *os.File
