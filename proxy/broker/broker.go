@@ -46,7 +46,7 @@ type Broker struct {
 	Grants func() Grants
 
 	// FreeConnections closes less important connections when the broker's limit refuses a dial, and reports whether that
-	// has made room. It may be nil.
+	// has made room. It may be nil. The package comment gives the order.
 	FreeConnections func() bool
 
 	config  func() (config.BrokerConfig, error) // called for each dial: credentials may have been rotated

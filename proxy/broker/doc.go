@@ -8,4 +8,27 @@
 //
 // "Memory" in this package is the process's own. For the broker's memory and disk alarms, see
 // proxy/internal/rabbit/publishconn/alarm.go.
+//
+// # At the broker's limit of connections
+//
+// No connection is reserved in advance. When the limit refuses a dial, the process gives up a connection that matters
+// less, and the caller dials again later. Broker.makeRoom takes the first of these that is open:
+//
+//  1. The connection of the bindings. They use the connections of their queues meanwhile.
+//  2. The connections of the replies. Replies are lost meanwhile.
+//  3. One connection of the pool's consumers, whose queues move to another. Their unacknowledged messages return once.
+//     The last connection stays, and so does one that has carried a message close to its delivery limit.
+//
+// Steps 1 and 2 are [Broker.FreeConnections], which package process provides (spare.go). Step 3 is [Pool.MakeRoomFor].
+// The purpose of the refused connection decides which steps apply:
+//
+//	retries and dead letters, or an ordered queue   1, 2, 3
+//	any other queue                                 1, 2
+//	the service's own messages                      1, 2
+//	refreshing a queue that is known to expire      1, 2 (package keepalive)
+//	replies                                         1
+//	bindings, or a short task such as counting      none
+//
+// A refused queue of the pool does not wait for that room if another connection of the pool can take it
+// (Broker.joinAsGuest). Only a queue that may have broken a connection first waits a minute for its own.
 package broker

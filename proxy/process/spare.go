@@ -9,7 +9,7 @@ import (
 const closeNoticeTime = 2 * time.Second
 
 // spareConnections are those that a process can do without, at the broker's limit of connections. They are safe for
-// concurrent use once all are added.
+// concurrent use once all are added. The comment of package broker says which connection gives way to which.
 type spareConnections struct {
 	giveWay []func() (freed bool) // the cheapest loss first
 
