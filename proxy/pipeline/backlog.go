@@ -93,7 +93,7 @@ func (w *wiring) addBacklogMetrics() {
 	labels := prometheus.Labels{"queue": w.cfg.Name}
 	report := w.backlog.Report
 
-	w.metrics.GaugeFunc("queue_ready", "Messages that wait in the broker for a consumer; NaN without a count.", labels, func() float64 {
+	w.metrics.gaugeFunc("queue_ready", "Messages that wait in the broker for a consumer; NaN without a count.", labels, func() float64 {
 		if ready := report().Ready; ready != nil {
 			return float64(*ready)
 		}

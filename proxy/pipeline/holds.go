@@ -149,7 +149,7 @@ func (w *wiring) addPauseCauses() {
 func (w *wiring) addPauseCause(why string, applies func() bool) {
 	labels := prometheus.Labels{"queue": w.cfg.Name, "why": why}
 
-	w.metrics.GaugeFunc("queue_paused", "1 while the queue is paused, by cause.", labels, func() float64 {
+	w.metrics.gaugeFunc("queue_paused", "1 while the queue is paused, by cause.", labels, func() float64 {
 		if applies() {
 			return 1
 		}

@@ -4,36 +4,56 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"rabbitonce/proxy/internal/request/brake"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/telemetry"
 )
 
+const namespace = "rabbitonce"
+
 // Metrics registers the metrics of all queues.
 type Metrics struct {
-	StoreUp  prometheus.Gauge
-	registry *telemetry.Registry
+	StoreUp prometheus.Gauge
+
+	registerer prometheus.Registerer // nil if the metrics are not exported
+	factory    promauto.Factory
+	vectors    *telemetry.Vectors
 }
 
 // NewMetrics registers the metrics that belong to no queue.
 func NewMetrics(r prometheus.Registerer, version string) *Metrics {
-	registry := telemetry.NewRegistry(r)
+	factory := promauto.With(r)
+	m := &Metrics{registerer: r, factory: factory, vectors: telemetry.NewVectors(factory)}
 
-	labels := prometheus.Labels{"version": version}
-	buildInfo := registry.Gauge("build_info", "Always 1; the label is the program's version.", labels)
+	buildInfo := m.gauge("build_info", "Always 1; the label is the program's version.", prometheus.Labels{"version": version})
 	buildInfo.Set(1)
 
-	return &Metrics{
-		StoreUp:  registry.Factory.NewGauge(prometheus.GaugeOpts{Name: "rabbitonce_store_up", Help: "1 while the store answers."}),
-		registry: registry,
-	}
+	m.StoreUp = m.gauge("store_up", "1 while the store answers.", nil)
+	return m
 }
 
 // Forecast registers the estimate of the memory that a queue's records will need.
 func (m *Metrics) Forecast(queue string, bytes func() float64) {
 	const help = "Bytes that the queue's records will take up in the store at the rate of the last 15 minutes."
-	m.registry.GaugeFunc("store_forecast_bytes", help, prometheus.Labels{"queue": queue}, bytes)
+	m.gaugeFunc("store_forecast_bytes", help, prometheus.Labels{"queue": queue}, bytes)
+}
+
+// gauge registers a gauge that its owner sets.
+func (m *Metrics) gauge(name, help string, labels prometheus.Labels) prometheus.Gauge {
+	return m.factory.NewGauge(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help, ConstLabels: labels})
+}
+
+// gaugeFunc registers a gauge that is computed for each scrape.
+func (m *Metrics) gaugeFunc(name, help string, labels prometheus.Labels, value func() float64) {
+	m.factory.NewGaugeFunc(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help, ConstLabels: labels}, value)
+}
+
+// counterFunc registers a counter that is computed for each scrape.
+func (m *Metrics) counterFunc(name, help string, labels prometheus.Labels, value func() uint64) {
+	opts := prometheus.CounterOpts{Namespace: namespace, Name: name, Help: help, ConstLabels: labels}
+	m.factory.NewCounterFunc(opts, func() float64 { return float64(value()) })
 }
 
 // Dispositions lists the values of the label outcome of deliveries_total.
@@ -44,13 +64,13 @@ func Duplicates() []telemetry.Duplicate { return telemetry.Duplicates() }
 
 // gauge registers a gauge with the queue's label.
 func (w *wiring) gauge(name, help string) prometheus.Gauge {
-	return w.metrics.Gauge(name, help, prometheus.Labels{"queue": w.cfg.Name})
+	return w.metrics.gauge(name, help, prometheus.Labels{"queue": w.cfg.Name})
 }
 
 // countGauge registers a gauge with the queue's label, whose value is read from count at each scrape.
 func (w *wiring) countGauge(name, help string, count func() int) {
 	labels := prometheus.Labels{"queue": w.cfg.Name}
-	w.metrics.GaugeFunc(name, help, labels, func() float64 { return float64(count()) })
+	w.metrics.gaugeFunc(name, help, labels, func() float64 { return float64(count()) })
 }
 
 // addMetrics registers the gauges that are computed from the queue's state.
@@ -77,11 +97,22 @@ func (w *wiring) addMetrics() {
 
 // addSharedPauseGauges registers the series of the pause of all replicas.
 func (w *wiring) addSharedPauseGauges() {
-	w.metrics.GaugeWithReason("queue_pause_since_timestamp_seconds",
-		"When all replicas were paused, with the operator's reason; 0 without such a pause.", w.cfg.Name, w.member.PausedSince)
+	if w.metrics.registerer == nil {
+		return
+	}
 
-	w.metrics.GaugeFunc("queue_pause_until_timestamp_seconds",
-		"When the pause of all replicas ends; 0 without --for.", prometheus.Labels{"queue": w.cfg.Name}, w.member.PausedUntil)
+	labels := prometheus.Labels{"queue": w.cfg.Name}
+	w.metrics.gaugeFunc("queue_pause_until_timestamp_seconds",
+		"When the pause of all replicas ends; 0 without --for.", labels, w.member.PausedUntil)
+
+	// The reason changes. While a vector replaces a series, a scrape could find none for the queue, or two.
+	since := prometheus.NewDesc(namespace+"_queue_pause_since_timestamp_seconds",
+		"When all replicas were paused, with the operator's reason; 0 without such a pause.", []string{"reason"}, labels)
+
+	w.metrics.registerer.MustRegister(prometheus.CollectorFunc(func(out chan<- prometheus.Metric) {
+		seconds, reason := w.member.PausedSince()
+		out <- prometheus.MustNewConstMetric(since, prometheus.GaugeValue, seconds, reason)
+	}))
 }
 
 // addBrakeGauges registers the series that say what the brake holds.
@@ -89,7 +120,7 @@ func (w *wiring) addBrakeGauges() {
 	for _, level := range []brake.Level{brake.Retries, brake.All} {
 		labels := prometheus.Labels{"queue": w.cfg.Name, "what": level.String()}
 
-		w.metrics.GaugeFunc("brake_holds", "1 while the brake holds only retries, or all messages.", labels, func() float64 {
+		w.metrics.gaugeFunc("brake_holds", "1 while the brake holds only retries, or all messages.", labels, func() float64 {
 			if state := w.limiter.Brake(); state != nil && state.Holds == level.String() {
 				return 1
 			}

@@ -33,13 +33,13 @@ func (w *wiring) newSymptoms() *symptom.Queue {
 func (w *wiring) addSymptomMetrics() {
 	labels := prometheus.Labels{"queue": w.cfg.Name}
 
-	w.metrics.GaugeFunc("lateness_seconds", "Age of the oldest unfinished message, from its first claim.", labels,
+	w.metrics.gaugeFunc("lateness_seconds", "Age of the oldest unfinished message, from its first claim.", labels,
 		func() float64 { return w.symptoms.Report().LatenessSeconds })
 	w.countGauge("late_messages", "Messages that have been unfinished for 5 minutes, counted up to 10.",
 		func() int { return w.symptoms.Report().LateMessages })
 	w.countGauge("wait_queue_messages", "Messages in the queue's wait queues at the last count.", w.symptoms.InWaitQueues)
 
-	w.metrics.GaugeFunc("success_ratio", "Share of the recent requests that succeeded; NaN without requests.", labels,
+	w.metrics.gaugeFunc("success_ratio", "Share of the recent requests that succeeded; NaN without requests.", labels,
 		func() float64 {
 			if ratio := w.symptoms.Report().SuccessRatio; ratio != nil {
 				return *ratio
@@ -48,8 +48,8 @@ func (w *wiring) addSymptomMetrics() {
 		})
 
 	const help = "Requests by their result, without those that scheduled a task."
-	w.metrics.CounterFunc("request_results_total", help, prometheus.Labels{"queue": w.cfg.Name, "result": "succeeded"},
+	w.metrics.counterFunc("request_results_total", help, prometheus.Labels{"queue": w.cfg.Name, "result": "succeeded"},
 		func() uint64 { return w.telemetry.RequestTotals().Succeeded })
-	w.metrics.CounterFunc("request_results_total", help, prometheus.Labels{"queue": w.cfg.Name, "result": "failed"},
+	w.metrics.counterFunc("request_results_total", help, prometheus.Labels{"queue": w.cfg.Name, "result": "failed"},
 		func() uint64 { return w.telemetry.RequestTotals().Failed })
 }

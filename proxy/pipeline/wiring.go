@@ -64,13 +64,8 @@ type Shared struct {
 // NewQueue builds a queue with the features that its settings call for, and registers its metrics. It opens no
 // connection.
 func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
-	return NewQueueOf(shared, &cfg, m)
-}
-
-// NewQueueOf is like NewQueue, but keeps no copy of the settings. The caller must not change them afterwards.
-func NewQueueOf(shared *Shared, cfg *config.Queue, m *Metrics) (*Queue, error) {
 	log := shared.Log.With("queue", cfg.Name)
-	w := &wiring{shared: shared, cfg: cfg, log: log, warnings: warning.NewBoard(log), metrics: m.registry}
+	w := &wiring{shared: shared, cfg: &cfg, log: log, warnings: warning.NewBoard(log), metrics: m}
 
 	if err := w.build(); err != nil {
 		return nil, err
@@ -104,7 +99,7 @@ type wiring struct {
 	cfg      *config.Queue
 	log      *slog.Logger
 	warnings *warning.Board
-	metrics  *telemetry.Registry
+	metrics  *Metrics
 
 	client    *forward.Client
 	table     *resolve.Table
@@ -180,7 +175,7 @@ func (w *wiring) build() (err error) {
 
 	// What happens to a delivery.
 	w.symptoms = w.newSymptoms()
-	w.telemetry = telemetry.New(w.cfg, w.log, w.warnings, w.metrics, w.symptoms, w.limiter.NextAttempt)
+	w.telemetry = telemetry.New(w.cfg, w.log, w.warnings, w.metrics.vectors, w.symptoms, w.limiter.NextAttempt)
 	w.records = w.newRecords()
 	w.batchTransport = w.newBatchTransport()
 	w.service = w.newService()

@@ -60,7 +60,7 @@ func (w *wiring) newOutageWatch() *outage.Watch {
 	up := w.gauge("service_up", "1 while the queue's service answers.")
 
 	unlisted := new(atomic.Uint64)
-	w.metrics.CounterFunc("unlisted_2xx_total",
+	w.metrics.counterFunc("unlisted_2xx_total",
 		"2xx answers that confirm nothing: FORWARD_STATUS_DONE lacks the status, or a batch got no list.",
 		prometheus.Labels{"queue": w.cfg.Name}, unlisted.Load)
 

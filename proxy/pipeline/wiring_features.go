@@ -81,7 +81,7 @@ func (w *wiring) newTable() (*resolve.Table, error) {
 	if w.cfg.Forward.OnUnknown != forward.UnknownTable {
 		return nil, nil
 	}
-	return resolve.NewTable(w.cfg, w.shared.Tables, w.log, w.warnings, w.metrics.Factory)
+	return resolve.NewTable(w.cfg, w.shared.Tables, w.log, w.warnings, w.metrics.factory)
 }
 
 // newOrder chooses how the deliveries of source follow each other (ORDERING).
@@ -137,7 +137,7 @@ func (w *wiring) newLongWork() *longwork.Handler {
 		Holder:      w.shared.Holder,
 		SourceState: w.sourceState,
 		WorkState:   flow.NewDependency("work queue", w.log, up),
-	}, w.metrics.Factory)
+	}, w.metrics.factory)
 }
 
 // newWorkQueue returns the consumer of {queue}.work, where the messages of running jobs wait.
@@ -165,7 +165,7 @@ func (w *wiring) newBatchTransport() *batching.Transport {
 	if !w.cfg.Forward.Batches() {
 		return nil
 	}
-	return batching.NewTransport(w.gatedClient(), w.cfg, w.metrics.Factory)
+	return batching.NewTransport(w.gatedClient(), w.cfg, w.metrics.factory)
 }
 
 // newBatches returns the handler that sends several messages in one request (FORWARD_BATCH).

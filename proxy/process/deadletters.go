@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/status"
@@ -83,6 +85,22 @@ func (w *deadLetterWatch) add(source, deadLetterQueue string, published func() u
 	}
 	queue.sources = append(queue.sources, source)
 	queue.publishCounters = append(queue.publishCounters, published)
+}
+
+// newGauge returns the gauge that shows a source queue's dead letters.
+func (w *deadLetterWatch) newGauge(source, deadLetterQueue string) prometheus.GaugeFunc {
+	opts := prometheus.GaugeOpts{
+		Name:        "rabbitonce_dead_letters_waiting",
+		Help:        "Messages in the queue's dead-letter queue at the last reading; 0 if it is missing or was never read.",
+		ConstLabels: prometheus.Labels{"queue": source},
+	}
+
+	return prometheus.NewGaugeFunc(opts, func() float64 {
+		if depth := w.depth(deadLetterQueue); depth != nil {
+			return float64(*depth)
+		}
+		return 0
+	})
 }
 
 // run reads the depth of each dead-letter queue whenever that is due, until ctx ends.

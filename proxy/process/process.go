@@ -108,7 +108,6 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 	}
 
 	p.deadLetters = newDeadLetterWatch(broker.New(cfg).CountQueues)
-	p.Registry.MustRegister(newDeadLetterMetric(p.deadLetters))
 	p.deadLetters.isDown = func(ctx context.Context, queue string) bool { return policy.ReadOutage(ctx, cfg, queue) != "" }
 	p.deadLetters.shouldShow = p.shouldShowConsumer
 	if err := p.addQueues(shared, metrics); err != nil {
@@ -176,7 +175,7 @@ func (p *Process) addSpareConnections(shared *pipeline.Shared) *spareConnections
 func (p *Process) addQueues(shared *pipeline.Shared, metrics *pipeline.Metrics) error {
 	for i := range p.Cfg.Queues {
 		settings := &p.Cfg.Queues[i]
-		queue, err := pipeline.NewQueueOf(shared, settings, metrics)
+		queue, err := pipeline.NewQueue(shared, *settings, metrics)
 		if err != nil {
 			return err
 		}
@@ -188,6 +187,7 @@ func (p *Process) addQueues(shared *pipeline.Shared, metrics *pipeline.Metrics) 
 		if settings.DeadLetterQueue != "" {
 			published := func() uint64 { return queue.Counts()[status.TallyDeadLetters] }
 			p.deadLetters.add(settings.Name, settings.DeadLetterQueue, published)
+			p.Registry.MustRegister(p.deadLetters.newGauge(settings.Name, settings.DeadLetterQueue))
 		}
 
 		metrics.Forecast(settings.Name, func() float64 { return p.History.Forecast(i, settings.Dedup.Retention) })

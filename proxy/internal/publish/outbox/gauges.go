@@ -1,65 +1,44 @@
 package outbox
 
 import (
-	"cmp"
 	"math"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"rabbitonce/proxy/status"
 )
 
-// tableGauges exports the figures of the table. A figure that is unknown is NaN.
-type tableGauges struct {
-	status func() *status.Outbox
-
-	lag    *prometheus.Desc
-	rows   *prometheus.Desc
-	oldest *prometheus.Desc
-}
-
-func newTableGauges(status func() *status.Outbox) tableGauges {
-	describe := func(name, help string, labels ...string) *prometheus.Desc {
-		return prometheus.NewDesc(name, help, labels, nil)
-	}
-
-	return tableGauges{
-		status: status,
-		lag:    describe("rabbitonce_outbox_lag_seconds", "How long the oldest due row has been due."),
-		rows:   describe("rabbitonce_outbox_table_rows", "Rows in the outbox table. The counts are capped.", "state"),
-		oldest: describe("rabbitonce_outbox_oldest_seconds", "How long the oldest row has waited or failed.", "state"),
-	}
-}
-
-// Describe implements [prometheus.Collector].
-func (g tableGauges) Describe(descriptions chan<- *prometheus.Desc) {
-	descriptions <- g.lag
-	descriptions <- g.rows
-	descriptions <- g.oldest
-}
-
-// Collect implements [prometheus.Collector].
-func (g tableGauges) Collect(metrics chan<- prometheus.Metric) {
-	export := func(gauge *prometheus.Desc, value float64, unknown bool, labels ...string) {
-		if unknown {
-			value = math.NaN()
+// registerTableGauges exports the figures of the table. A figure that is unknown is NaN.
+func registerTableGauges(factory promauto.Factory, read func() *status.Outbox) {
+	lag := prometheus.GaugeOpts{Name: "rabbitonce_outbox_lag_seconds", Help: "How long the oldest due row has been due."}
+	factory.NewGaugeFunc(lag, func() float64 {
+		outbox := read()
+		if outbox.LagUnknown {
+			return math.NaN()
 		}
-		metrics <- prometheus.MustNewConstMetric(gauge, prometheus.GaugeValue, value, labels...)
+		return outbox.LagSeconds
+	})
+
+	addState := func(opts prometheus.GaugeOpts, state string, figure func(*status.OutboxRows) float64) {
+		opts.ConstLabels = prometheus.Labels{"state": state}
+		factory.NewGaugeFunc(opts, func() float64 {
+			rows := read().Rows
+			if rows == nil {
+				return math.NaN()
+			}
+			return figure(rows)
+		})
 	}
 
-	outbox := g.status()
-	export(g.lag, outbox.LagSeconds, outbox.LagUnknown)
+	count := prometheus.GaugeOpts{Name: "rabbitonce_outbox_table_rows", Help: "Rows in the outbox table. The counts are capped."}
+	addState(count, "waiting", func(rows *status.OutboxRows) float64 { return float64(rows.Waiting.Count) })
+	addState(count, "failing", func(rows *status.OutboxRows) float64 { return float64(rows.Failing.Count) })
+	addState(count, "unrouted", func(rows *status.OutboxRows) float64 { return float64(rows.Unrouted.Count) })
+	addState(count, "later", func(rows *status.OutboxRows) float64 { return float64(rows.Later) })
 
-	rowsUnknown := outbox.Rows == nil
-	rows := cmp.Or(outbox.Rows, &status.OutboxRows{})
-	groups := map[string]status.OutboxGroup{
-		"waiting":  rows.Waiting,
-		"failing":  rows.Failing,
-		"unrouted": rows.Unrouted,
-	}
-	for state, group := range groups {
-		export(g.rows, float64(group.Count), rowsUnknown, state)
-		export(g.oldest, group.OldestSeconds, rowsUnknown, state)
-	}
-	export(g.rows, float64(rows.Later), rowsUnknown, "later")
+	oldest := prometheus.GaugeOpts{Name: "rabbitonce_outbox_oldest_seconds", Help: "How long the oldest row has waited or failed."}
+	addState(oldest, "waiting", func(rows *status.OutboxRows) float64 { return rows.Waiting.OldestSeconds })
+	addState(oldest, "failing", func(rows *status.OutboxRows) float64 { return rows.Failing.OldestSeconds })
+	addState(oldest, "unrouted", func(rows *status.OutboxRows) float64 { return rows.Unrouted.OldestSeconds })
 }

@@ -53,7 +53,7 @@ func newTelemetry(registry prometheus.Registerer, log *slog.Logger, warnings *wa
 		state:     status.Outbox{LagUnknown: true},
 	}
 
-	registry.MustRegister(newTableGauges(t.status))
+	registerTableGauges(factory, t.status)
 	return t
 }
 

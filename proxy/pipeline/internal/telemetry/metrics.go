@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 
-	"rabbitonce/dedup"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/pipeline/internal/message"
@@ -33,78 +33,6 @@ func Duplicates() []Duplicate {
 
 func (k Duplicate) String() string { return string(k) }
 
-// queueMetrics holds the series of one queue.
-type queueMetrics struct {
-	deliveries  map[message.Outcome]*counter
-	duplicates  map[Duplicate]*counter
-	deadLetters map[dedup.Reason]*counter
-	sessionEnds []*counter // by broker.EndReason
-	requests    map[forward.Outcome]*histogram
-	missingID   *counter
-	unrecorded  *counter
-	lateClaims  *counter
-	givenUp     *counter
-	expired     *counter
-	takeovers   *counter
-	endToEnd    *histogram
-}
-
-// newQueueMetrics registers the series of a queue. Only a queue with long work has the request outcome "accepted".
-func newQueueMetrics(r *Registry, queue string, longWork bool) *queueMetrics {
-	requestOutcomes := forward.Outcomes()
-	if !longWork {
-		requestOutcomes = slices.DeleteFunc(requestOutcomes, func(o forward.Outcome) bool { return o == forward.Accepted })
-	}
-
-	sessionEnds := make([]*counter, len(broker.EndReasons()))
-	for _, why := range broker.EndReasons() {
-		sessionEnds[why] = r.newCounter("session_ends_total", "Times consuming ended or could not start, by reason.",
-			prometheus.Labels{"queue": queue, "why": why.String()})
-	}
-
-	labels := prometheus.Labels{"queue": queue}
-	return &queueMetrics{
-		deliveries: seriesByLabel(queue, "outcome", message.Outcomes(), r.newCounter,
-			"deliveries_total", "Settled deliveries, by outcome."),
-		duplicates: seriesByLabel(queue, "kind", Duplicates(), r.newCounter,
-			"duplicates_total", "Duplicates, by the state of their record."),
-		deadLetters: seriesByLabel(queue, "reason", dedup.Reasons(), r.newCounter,
-			"dead_letters_total", "Dead letters that the broker confirmed, by reason."),
-		sessionEnds: sessionEnds,
-		requests: seriesByLabel(queue, "outcome", requestOutcomes, r.newHistogram,
-			"request_seconds", "Duration of requests to the service, by outcome."),
-
-		lateClaims: r.newCounter("late_claims_total", "Claims on a slow store that were too old or missed their batch.", labels),
-		missingID:  r.newCounter("missing_id_total", "Deliveries in which DEDUP_ID_FROM found no ID.", labels),
-		unrecorded: r.newCounter("unrecorded_total", "Successes that were acknowledged before they could be recorded.", labels),
-		givenUp:    r.newCounter("copies_given_up_total", "Begun messages that may have expired without a copy.", labels),
-		expired:    r.newCounter("expired_calls_total", "Calls that were requeued unsent, after their expiration.", labels),
-		takeovers:  r.newCounter("takeovers_total", "Unknown outcomes of claims that expired, as after a crash.", labels),
-		endToEnd:   r.newHistogram("end_to_end_seconds", "Time from a delivery's arrival to its recorded success.", labels),
-	}
-}
-
-// labelValue is an enum whose names are the values of a label.
-type labelValue interface {
-	comparable
-	String() string
-}
-
-// seriesByLabel creates one series of a queue's metric for each value of a label. All series exist from the start, so
-// that a rate includes the first event.
-func seriesByLabel[Value labelValue, Series any](
-	queue, label string,
-	values []Value,
-	newSeries func(name, help string, labels prometheus.Labels) Series,
-	name, help string,
-) map[Value]Series {
-	byValue := make(map[Value]Series, len(values))
-	for _, value := range values {
-		byValue[value] = newSeries(name, help, prometheus.Labels{"queue": queue, label: value.String()})
-	}
-	return byValue
-}
-
 // CountLateClaim counts a claim that has to be made again because the store is slow.
 func (t *Telemetry) CountLateClaim() { t.metrics.lateClaims.Inc() }
 
@@ -112,16 +40,16 @@ func (t *Telemetry) CountLateClaim() { t.metrics.lateClaims.Inc() }
 func (t *Telemetry) Counts() status.Counts {
 	m := t.metrics
 	counts := status.Counts{
-		status.TallyDone:       m.deliveries[message.Done].Load(),
-		status.TallyDuplicates: m.deliveries[message.Duplicate].Load(),
-		status.TallyDeferred:   m.requests[forward.Defer].count.Load() + t.extraOutcomes.deferred.Load(),
-		status.TallyFailed:     m.requests[forward.Fail].count.Load() + t.extraOutcomes.failed.Load(),
-		status.TallyUnknown:    m.requests[forward.Unknown].count.Load() + t.extraOutcomes.unknown.Load(),
-		status.TallyUnrecorded: m.unrecorded.Load(),
+		status.TallyDone:       valueOf(m.deliveries[message.Done]),
+		status.TallyDuplicates: valueOf(m.deliveries[message.Duplicate]),
+		status.TallyDeferred:   t.outcomes.deferred.Load(),
+		status.TallyFailed:     t.outcomes.failed.Load(),
+		status.TallyUnknown:    t.outcomes.unknown.Load(),
+		status.TallyUnrecorded: valueOf(m.unrecorded),
 	}
 
 	for _, counter := range m.deadLetters {
-		counts[status.TallyDeadLetters] += counter.Load()
+		counts[status.TallyDeadLetters] += valueOf(counter)
 	}
 	return counts
 }
@@ -129,7 +57,7 @@ func (t *Telemetry) Counts() status.Counts {
 // Deliveries returns how many deliveries have had one of these outcomes since the process started.
 func (t *Telemetry) Deliveries(outcomes ...message.Outcome) (total uint64) {
 	for _, outcome := range outcomes {
-		total += t.metrics.deliveries[outcome].Load()
+		total += valueOf(t.metrics.deliveries[outcome])
 	}
 	return total
 }
@@ -138,9 +66,18 @@ func (t *Telemetry) Deliveries(outcomes ...message.Outcome) (total uint64) {
 func (t *Telemetry) DeadLetterCounts() map[string]uint64 {
 	counts := map[string]uint64{}
 	for reason, counter := range t.metrics.deadLetters {
-		counts[reason.String()] = counter.Load()
+		counts[reason.String()] = valueOf(counter)
 	}
 	return counts
+}
+
+// valueOf reads a counter. It allocates, so keep it off a message's path.
+func valueOf(counter prometheus.Counter) uint64 {
+	var metric dto.Metric
+	if err := counter.Write(&metric); err != nil {
+		panic(err) // the library fails only on an unknown type of metric
+	}
+	return uint64(metric.GetCounter().GetValue())
 }
 
 // CountDuplicate counts a duplicate.
@@ -158,6 +95,12 @@ func (t *Telemetry) CountSessionEnd(why broker.EndReason) { t.metrics.sessionEnd
 // CountRequest records the outcome and duration of a request to the service.
 func (t *Telemetry) CountRequest(outcome forward.Outcome, took time.Duration) {
 	t.metrics.requests[outcome].Observe(took.Seconds())
+	t.outcomes.count(outcome)
+
+	if outcome == forward.Fail || outcome == forward.Unknown {
+		t.slotTime.Add(int64(took))
+		t.slotFailures.Add(1)
+	}
 }
 
 // CountBatchRequest records the request of a batch under the worst outcome of its messages, so that even a single
@@ -166,10 +109,10 @@ func (t *Telemetry) CountBatchRequest(results []forward.Result, took time.Durati
 	worst := results[0].Outcome
 	for _, res := range results[1:] {
 		if severity(res.Outcome) > severity(worst) {
-			t.extraOutcomes.count(worst) // no longer the worst, so CountRequest will not count it
+			t.outcomes.count(worst) // no longer the worst, so CountRequest will not count it
 			worst = res.Outcome
 		} else {
-			t.extraOutcomes.count(res.Outcome)
+			t.outcomes.count(res.Outcome)
 		}
 	}
 
@@ -184,22 +127,22 @@ func severity(outcome forward.Outcome) int {
 	return slices.Index(bestFirst, outcome)
 }
 
-// extraOutcomes counts the outcomes that the request histogram lacks: those of jobs and of expired claims, and all but
-// the worst of a batch.
-type extraOutcomes struct {
+// outcomeTotals counts outcomes by message. Unlike the request histogram, it includes those of jobs, of expired claims,
+// and of every message of a batch.
+type outcomeTotals struct {
 	failed   atomic.Uint64
 	deferred atomic.Uint64
 	unknown  atomic.Uint64
 }
 
 // count adds an outcome to its total. It ignores the outcomes that have no total here.
-func (e *extraOutcomes) count(outcome forward.Outcome) {
+func (o *outcomeTotals) count(outcome forward.Outcome) {
 	switch outcome {
 	case forward.Fail:
-		e.failed.Add(1)
+		o.failed.Add(1)
 	case forward.Defer:
-		e.deferred.Add(1)
+		o.deferred.Add(1)
 	case forward.Unknown:
-		e.unknown.Add(1)
+		o.unknown.Add(1)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
@@ -19,7 +19,7 @@ func TestDeadLetterWithTheReasonOfANewerVersionIsLogged(t *testing.T) {
 	var logged strings.Builder
 	log := slog.New(slog.NewTextHandler(&logged, nil))
 	whenDue := func(due time.Time) time.Time { return due }
-	telemetry := New(&config.Queue{Name: "orders"}, log, warning.NewBoard(log), NewRegistry(prometheus.NewRegistry()), nil, whenDue)
+	telemetry := New(&config.Queue{Name: "orders"}, log, warning.NewBoard(log), NewVectors(promauto.With(nil)), nil, whenDue)
 
 	telemetry.DeadLettered(&message.Message{Delivery: &broker.Delivery{}}, message.DeadLetter{Reason: 99}, "orders.dead")
 

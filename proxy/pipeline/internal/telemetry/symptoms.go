@@ -82,17 +82,13 @@ func trackingKey(m *message.Message) string {
 // RequestTotals returns the counts behind the share of requests that succeed.
 func (t *Telemetry) RequestTotals() symptom.Totals {
 	counts := t.Counts()
-	rejected := t.metrics.deadLetters[dedup.ReasonRejected].Load()
+	rejected := valueOf(t.metrics.deadLetters[dedup.ReasonRejected])
 
-	totals := symptom.Totals{
-		Succeeded: counts[status.TallyDone] + t.metrics.deliveries[message.Unrecorded].Load(),
+	return symptom.Totals{
+		Succeeded: counts[status.TallyDone] + valueOf(t.metrics.deliveries[message.Unrecorded]),
 		Failed:    counts[status.TallyFailed] + counts[status.TallyUnknown] + rejected + t.refusals.Load(),
-	}
 
-	for _, outcome := range []forward.Outcome{forward.Fail, forward.Unknown} {
-		count, seconds := t.metrics.requests[outcome].total()
-		totals.SlotFailures += count
-		totals.SlotTime += time.Duration(seconds * float64(time.Second))
+		SlotFailures: t.slotFailures.Load(),
+		SlotTime:     time.Duration(t.slotTime.Load()),
 	}
-	return totals
 }

@@ -10,7 +10,7 @@ import (
 // The request's duration is unknown too, so it is not in the histogram.
 func (t *Telemetry) TookOver(m *message.Message, attempt int, next string) {
 	t.metrics.takeovers.Inc()
-	t.extraOutcomes.unknown.Add(1)
+	t.outcomes.unknown.Add(1)
 
 	t.log.Warn("the outcome of a request is unknown: its replica crashed or lost the claim",
 		"id", m.LogID(),

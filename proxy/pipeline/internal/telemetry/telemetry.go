@@ -38,8 +38,10 @@ type Telemetry struct {
 	cfg           *config.Queue
 	log           *slog.Logger
 	metrics       *queueMetrics
-	extraOutcomes extraOutcomes
+	outcomes      outcomeTotals
 	refusals      atomic.Uint64 // deferrals that scheduled no task
+	slotFailures  atomic.Uint64 // requests that failed, or whose outcome is unknown
+	slotTime      atomic.Int64  // their total duration, in nanoseconds
 	symptoms      *symptom.Queue
 	warnings      *warning.Board
 	nextAttempt   func(due time.Time) time.Time
@@ -59,16 +61,16 @@ type Telemetry struct {
 	warnOfRebus atomic.Bool // set unless the ID tells deferrals apart, until the warning is logged
 }
 
-// New returns the telemetry of a queue, and registers its metrics. nextAttempt returns when a retry with a given due
+// New returns the telemetry of a queue, and creates its series. nextAttempt returns when a retry with a given due
 // time can really start, which is later while the brake is on.
 func New(
-	cfg *config.Queue, log *slog.Logger, warnings *warning.Board, r *Registry, symptoms *symptom.Queue,
+	cfg *config.Queue, log *slog.Logger, warnings *warning.Board, vectors *Vectors, symptoms *symptom.Queue,
 	nextAttempt func(due time.Time) time.Time,
 ) *Telemetry {
 	t := &Telemetry{
 		cfg:         cfg,
 		log:         log,
-		metrics:     newQueueMetrics(r, cfg.Name, cfg.Forward.LongWork()),
+		metrics:     newQueueMetrics(vectors, cfg.Name, cfg.Forward.LongWork()),
 		symptoms:    symptoms,
 		warnings:    warnings,
 		nextAttempt: nextAttempt,
@@ -125,7 +127,7 @@ func (t *Telemetry) warnOnceOf202(m *message.Message) {
 // JobEnded logs and counts the outcome of a job.
 func (t *Telemetry) JobEnded(m *message.Message, attempt int, outcome forward.Outcome) {
 	t.log.Debug("job ended", "id", m.LogID(), "outcome", outcome.String(), "attempt", attempt)
-	t.extraOutcomes.count(outcome)
+	t.outcomes.count(outcome)
 
 	if outcome == forward.Unknown {
 		t.log.Warn("a job fell silent or exceeded FORWARD_WORK_MAX: its outcome is unknown",
