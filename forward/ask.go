@@ -19,7 +19,7 @@ func (c *Client) Ask(ctx context.Context, method, path string) (status int, head
 	request.Method = method
 	response, err := c.target.transport.RoundTrip(request)
 	if err != nil {
-		return 0, nil, nil, c.redact(c.explainFatal(err))
+		return 0, nil, nil, c.redact(c.explainScriptError(err))
 	}
 	defer response.Body.Close()
 

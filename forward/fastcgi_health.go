@@ -24,12 +24,24 @@ func (e fatalHealthError) Unwrap() error { return e.error }
 // Why tells the status page that the service was reached.
 func (fatalHealthError) Why() string { return whyUnhealthy }
 
-// explainFatal adds PHP's error to the error of a health check whose script has died. Other errors stay as they are.
-func (c *Client) explainFatal(err error) error {
-	if !errors.Is(err, fastcgi.ErrFatal) {
+// missingScriptError is php-fpm's answer to a health check whose script it cannot find or read.
+type missingScriptError struct{ error }
+
+func (e missingScriptError) Unwrap() error { return e.error }
+
+// MissingScript lets the command check tell this error from a stopped service.
+func (missingScriptError) MissingScript() {}
+
+// explainScriptError marks the error of a health check whose script is missing or has died. Other errors stay as they are.
+func (c *Client) explainScriptError(err error) error {
+	switch {
+	case errors.Is(err, fastcgi.ErrScript):
+		return missingScriptError{err}
+	case errors.Is(err, fastcgi.ErrFatal):
+		return fatalHealthError{c.withPHPError(err, fastcgi.ErrorLine(nil, err))}
+	default:
 		return err
 	}
-	return fatalHealthError{c.withPHPError(err, fastcgi.ErrorLine(nil, err))}
 }
 
 // withPHPError adds the start of a line that PHP has reported to err, without secrets and control characters.

@@ -52,7 +52,7 @@ func (c *Client) probeHealthPath(ctx context.Context) error {
 		if portErr := c.wrongPortError(ctx, err); portErr != nil {
 			return portErr
 		}
-		return c.redact(fmt.Errorf("get %s: %w", address, c.explainFatal(err)))
+		return c.redact(fmt.Errorf("get %s: %w", address, c.explainScriptError(err)))
 	}
 	c.rememberHTTP()
 	_ = response.Body.Close()

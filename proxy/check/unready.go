@@ -16,12 +16,19 @@ type healthStatusError interface {
 	HealthStatus() int
 }
 
+// missingScriptError is the error of a probe whose script php-fpm cannot find or read.
+type missingScriptError interface {
+	error
+	MissingScript()
+}
+
 // unreadyRemedy returns the advice for a service whose readiness probe has failed with err.
 func unreadyRemedy(err error) string {
 	if answered, ok := errors.AsType[healthStatusError](err); ok {
 		return healthStatusRemedy(answered.HealthStatus())
 	}
 
+	_, missingScript := errors.AsType[missingScriptError](err)
 	_, unknownHost := errors.AsType[*net.DNSError](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	netErr, isNetErr := errors.AsType[net.Error](err)
@@ -29,6 +36,8 @@ func unreadyRemedy(err error) string {
 	switch {
 	case proxyprobe.IsUnhealthy(err): // without a status, the script has died
 		return "correct the error that PHP reports"
+	case missingScript:
+		return "correct FORWARD_HEALTH_PATH or the script's path in FORWARD_URL, and let the pool's user read the script"
 	case unknownHost:
 		return "correct the host in FORWARD_URL, or run check where that name is known"
 	case untrusted:

@@ -44,5 +44,6 @@ func TestAFailedHealthCheckQuotesPHP(t *testing.T) {
 		}
 
 		p.wantCheck([]string{"FORWARD_HEALTH_PATH=/uncaught.php"}, "", "FAIL", cause, "correct the error that PHP reports")
+		p.wantCheck([]string{"FORWARD_HEALTH_PATH=/missing.php"}, "", "FAIL", scriptHint, "correct FORWARD_HEALTH_PATH")
 	})
 }
