@@ -2,7 +2,7 @@
 ob_start();
 header('Cache-Control: no-store', true, 503);
 
-require_once __DIR__ . '/shop.php';
+require_once __DIR__ . '/process.php'; // messages also wait while this does not compile
 
 try {
     db();
