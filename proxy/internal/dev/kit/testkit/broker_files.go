@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 )
@@ -31,12 +32,31 @@ func findBrokerPrograms() (brokerPrograms, error) {
 	find(&p.server, "rabbitmq-server", "/usr/lib/rabbitmq/bin")
 	find(&p.ctl, "rabbitmqctl", "/usr/lib/rabbitmq/bin")
 	find(&p.epmd, "epmd")
-	find(&p.call, "erl_call", "/usr/lib/erlang/bin")
+	find(&p.call, "erl_call", erlangFolders(where)...)
 	if err := errors.Join(problems...); err != nil {
 		return brokerPrograms{}, fmt.Errorf("find RabbitMQ (install it with .ci/install): %w", err)
 	}
 	p.account, err = serverAccount(where, "rabbitmq")
 	return p, err
+}
+
+// erlangFolders are where Erlang may keep the programs that it does not link into PATH: Debian's folder, and that of the real erl.
+func erlangFolders(where root) []string {
+	folders := []string{"/usr/lib/erlang/bin"}
+	if where != "" {
+		return folders
+	}
+
+	link, err := exec.LookPath("erl")
+	if err != nil {
+		return folders
+	}
+
+	program, err := filepath.EvalSymlinks(link)
+	if err != nil {
+		return folders
+	}
+	return append(folders, filepath.Dir(program))
 }
 
 // command returns a command line that runs a program in the root and as the account.

@@ -5,7 +5,7 @@
 // demo use the kit too, so its functions return errors instead of taking a *testing.T. An error includes the server's last
 // log lines where there are any.
 //
-// The kit needs Linux (/proc, abstract sockets) and the packages that .ci/install installs.
+// The kit needs the packages that .ci/install installs. Pausing a server, and waiting for its children to end, need Linux (/proc).
 //
 // # Isolation
 //

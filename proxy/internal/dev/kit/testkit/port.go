@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"syscall"
 	"time"
 )
@@ -18,11 +20,11 @@ const (
 )
 
 // port is a loopback TCP port that no other user of the kit, in this process or another, is given before release.
-// The reservation is an abstract Unix socket named by the port: the kernel makes it exclusive, and it goes with the
+// The reservation is a socket named by the port: the kernel makes it exclusive, and it goes with the
 // process.
 type port struct {
 	number int
-	lock   net.Listener
+	lock   io.Closer
 }
 
 func reservePort() (port, error) {
@@ -36,7 +38,7 @@ func reservePort() (port, error) {
 
 // takePort reserves this port, for a server that needs a fixed address.
 func takePort(number int) (port, error) {
-	lock, err := net.Listen("unix", fmt.Sprintf("@rabbitonce-testkit-port-%d", number))
+	lock, err := lockPort(runtime.GOOS, number)
 	if err != nil {
 		return port{}, fmt.Errorf("port %d is taken: use the server that runs there, or stop it", number)
 	}
@@ -49,6 +51,15 @@ func takePort(number int) (port, error) {
 		return port{}, fmt.Errorf("port %d is taken: use the server that runs there, or stop it", number)
 	}
 	return p, probe.Close()
+}
+
+// lockPort opens the socket that reserves a port. Only Linux has abstract Unix sockets: elsewhere the name would become a file
+// that outlives the process.
+func lockPort(system string, number int) (io.Closer, error) {
+	if system == "linux" {
+		return net.Listen("unix", fmt.Sprintf("@rabbitonce-testkit-port-%d", number))
+	}
+	return net.ListenPacket("udp", port{number: number}.address())
 }
 
 // portOr reserves this port, or any free one when it is 0.

@@ -1,6 +1,9 @@
 package testkit
 
-import "testing"
+import (
+	"runtime"
+	"testing"
+)
 
 func TestReservedPortsDiffer(t *testing.T) {
 	seen := map[int]bool{}
@@ -12,5 +15,29 @@ func TestReservedPortsDiffer(t *testing.T) {
 			t.Fatalf("port %d given twice", p.number)
 		}
 		seen[p.number] = true
+	}
+}
+
+func TestAPortHasOneLockUntilItIsReleased(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("compares both kinds of lock, and only Linux has both")
+	}
+
+	reserved, err := reservePort()
+	must(t, err)
+	defer reserved.release()
+
+	if _, err := lockPort("linux", reserved.number); err == nil {
+		t.Error("a reserved port was locked again")
+	}
+
+	for range 2 {
+		lock, err := lockPort("darwin", reserved.number)
+		must(t, err)
+
+		if _, err := lockPort("darwin", reserved.number); err == nil {
+			t.Error("without abstract sockets, a port was locked twice")
+		}
+		must(t, lock.Close())
 	}
 }
