@@ -1,7 +1,10 @@
-# Everything a contributor runs. Only Go, git, make and (for what is not installed yet) apt are needed.
+# Everything a contributor runs. Only Go, git, make and (for what is not installed yet) apt or conda are needed.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
+
+# What .ci/conda has installed, where apt cannot be used.
+export PATH := $(CURDIR)/.cache/conda/bin:$(PATH)
 
 GOFUMPT_VERSION := v0.12.0
 STATICCHECK_VERSION := v0.8.2
@@ -19,6 +22,7 @@ RUNS ?= 10
 ORDERS ?= 2000
 APPLICATIONS ?= gitea trac wordpress
 FAULTS_SECONDS ?= 300
+MACOS ?= arm64 amd64
 
 # Tools are built once for each version, theirs and Go's.
 TOOLS := .cache/bin/$(shell go env GOVERSION)
@@ -53,7 +57,7 @@ check: lint $(GOTESTSUM) ## run lint and the tests that need only Go
 # The longest package is named first, so that the others run beside it.
 test: $(GOTESTSUM) ## test units, virtual time, and the guarantees on RabbitMQ and Redis, with -race (TEST=regexp, SHUFFLE=on)
 ifdef TEST
-	@packages=$$(.ci/prepare-test '$(TEST)'); $(GO_TEST) -race -tags servers $(CHOSEN) $$packages
+	@packages=$$(.ci/prepare-test '$(TEST)') && $(GO_TEST) -race -tags servers $(CHOSEN) $$packages
 else
 	@.ci/install rabbitmq redis compiler
 	@echo "==> building and testing; the first build takes a few minutes" >&2
@@ -63,9 +67,9 @@ endif
 format: $(GOFUMPT) ## format the Go files
 	$(GOFUMPT) -w $(GO_FILES)
 
+demo: OWN_SERVERS = $(if $(value RABBITMQ_URL),,rabbitmq) $(if $(value REDIS_URL),,redis)
 demo: ## show a plain consumer and rabbitonce under failures (RABBITMQ_URL, REDIS_URL)
-	@[[ -n "$${RABBITMQ_URL:-}" ]] || .ci/install rabbitmq
-	@[[ -n "$${REDIS_URL:-}" ]] || .ci/install redis
+	@$(if $(strip $(OWN_SERVERS)),.ci/install $(OWN_SERVERS))
 	@echo "==> building" >&2
 	@go build -o .cache/bin/demo ./proxy/internal/dev/cmd/demo
 	@exec .cache/bin/demo
@@ -84,7 +88,8 @@ help: ## list the targets
 
 ##@ The jobs of CI, which .ci/run runs; most need root
 
-job-lint: lint names alerts charts ## check the source, the released names, the alerts and the charts
+job-lint: MACOS = arm64
+job-lint: lint names alerts charts installer macos ## check the source, the released names, alerts, charts, the installer and macOS
 
 job-test: test ## run make test
 
@@ -127,6 +132,16 @@ alerts: $(GOTESTSUM) ## test the alert rules, also on recorded incidents, and th
 
 charts: ## check the charts, Kustomize component and admission policy
 	@charts/check
+
+installer: $(GOTESTSUM) ## test how .ci/install chooses between apt, conda-forge and advice
+	@$(GO_TEST) -count=1 -tags release $(SUITE)/release/installer
+
+# Nothing runs the result, so it is not optimized.
+macos: ## compile the program and the demo for macOS (MACOS="arm64 amd64")
+	for architecture in $(MACOS); do \
+		CGO_ENABLED=0 GOOS=darwin GOARCH=$$architecture \
+			go build -pgo=off -gcflags='all=-N -l -dwarf=false' . $(DEV)/cmd/demo $(DEV)/cmd/servers || exit; \
+	done
 
 long: $(GOTESTSUM) ## run the tests that need only Go, with those that compute for long (TEST=regexp)
 	@$(GO_TEST) -tags long $(CHOSEN) $(SUITE)/virtual/simulation ./...
@@ -243,6 +258,9 @@ image: ## build the image into .cache/image and test it; needs root
 	@.ci/install
 	@image=$$(.ci/image) && IMAGE=$$image go test -count=1 -tags image -v $(SUITE)/release/image
 
+without-root: ## run make demo and make test in a fresh clone, as a user with only Go and micromamba; needs root (TEST=regexp)
+	@.ci/without-root demo test $(if $(TEST),TEST='$(TEST)')
+
 workers: ## compare the recipes with their frameworks' own workers (TEST=regexp)
 	@.ci/install
 	@.ci/install examples
@@ -334,16 +352,16 @@ packages: build ## build .deb, .rpm and .tar.gz into dist
 	@.ci/package/build rabbitonce $(VERSION) $$(go env GOARCH) dist
 
 clean: ## remove build output and caches
-	rm -rf --one-file-system .cache dist rabbitonce
+	rm -rf $(if $(filter Linux,$(shell uname -s)),--one-file-system) .cache dist rabbitonce
 
 $(GOFUMPT):
 	@echo "==> building gofumpt $(GOFUMPT_VERSION)" >&2
-	@GOBIN=$(CURDIR)/$(@D) go install mvdan.cc/gofumpt@$(GOFUMPT_VERSION)
+	@GOBIN="$(CURDIR)/$(@D)" go install mvdan.cc/gofumpt@$(GOFUMPT_VERSION)
 
 $(STATICCHECK):
 	@echo "==> building staticcheck $(STATICCHECK_VERSION)" >&2
-	@GOBIN=$(CURDIR)/$(@D) go install honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION)
+	@GOBIN="$(CURDIR)/$(@D)" go install honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION)
 
 $(GOTESTSUM):
 	@echo "==> building gotestsum $(GOTESTSUM_VERSION)" >&2
-	@GOBIN=$(CURDIR)/$(@D) go install gotest.tools/gotestsum@$(GOTESTSUM_VERSION)
+	@GOBIN="$(CURDIR)/$(@D)" go install gotest.tools/gotestsum@$(GOTESTSUM_VERSION)
