@@ -3,6 +3,8 @@
 //
 // AMQP cannot tell this. It reports a quorum queue without a leader as empty, and a leader without a majority as sound.
 // So the facts come from the management API, which package policy asks. They are the view of the node that answers.
+//
+// A basic.get would tell a queue without a leader from an empty one, but each could count towards a delivery limit.
 package members
 
 import (

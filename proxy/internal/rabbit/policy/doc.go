@@ -13,4 +13,7 @@
 // The process runs [Reader.Run]. If the API fails, the last [Reading] stays in force. Consuming waits at most 5 seconds
 // for the first reading; only rejects may have to wait longer. Of policies with tied priorities, the most dangerous is
 // assumed to apply.
+//
+// On some brokers, such as 3.10, this package must match the policies' patterns itself. A policy whose pattern it
+// cannot parse may apply, and so causes warnings, but no refusal.
 package policy

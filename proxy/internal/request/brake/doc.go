@@ -8,4 +8,7 @@
 //
 // Any success releases the brake. This package only decides: package flow withholds the worker slots, and the pipeline
 // moves held retries out of the way.
+//
+// A held retry releases its claim and circles through a wait queue, where it blocks nothing. A last attempt, and one
+// after an unknown outcome, count as retries even if they are the second. A retry that the service asked for does not.
 package brake

@@ -8,4 +8,8 @@
 //
 // [Search] makes single requests, and has no state. [Resolver] applies the rules, and shares its witnesses with the other
 // replicas. Its Run method owns the goroutines, which save the witnesses and test the search while no message is in doubt.
+//
+// A message in doubt waits for the witness that was the latest success at its first search. Under traffic, an index
+// that has reached that witness has also passed the work in doubt. An older success stands in only once the search has
+// shown one as recent, because a deletion and a lagging index otherwise look alike.
 package search

@@ -17,4 +17,6 @@
 // it stays late until it would have returned.
 //
 // Nothing here changes what happens to a message.
+//
+// The store has no index of unfinished records, because that would cost every message a write.
 package symptom

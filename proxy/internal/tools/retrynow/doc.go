@@ -12,4 +12,7 @@
 // the source queue too, because others are behind it. Its record sends it back to a wait queue.
 //
 // docs/model/hasten.pml models these rules, and shows what fails without each.
+//
+// A message that was ever deferred or had an unknown outcome needs a mark to be hastened. It has none after a job's report,
+// or after a restart or a lost channel under ORDERING, and then keeps its wait.
 package retrynow

@@ -26,4 +26,7 @@
 // With one address and no management API, the status shows the wait only for a queue that has one replica, and is
 // ordered or has a single active consumer. Another program that takes over as the single active consumer looks like a
 // lost one, unless the queue is known to have one member.
+//
+// An ordered queue waits without a consumer, because a quorum queue delivers returned messages in the order of their
+// return. A consumer that took later messages, and gave them back, would put them first.
 package lostconsumer

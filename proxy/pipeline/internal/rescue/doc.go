@@ -6,4 +6,7 @@
 //
 // The original may not have expired, so the copy is a possible duplicate. A done record stops it like any other. After
 // a dead letter, a tombstone does (delivery/tombstone.go).
+//
+// Most backups are of work that gets done, and redriving one can repeat it. So under a TTL of an hour or more, a
+// warning replaces them. A requeued message keeps its backup, because it keeps its age and can expire at once.
 package rescue
