@@ -27,7 +27,8 @@ type databases struct {
 }
 
 func startDatabases() (*databases, error) {
-	d := &databases{program: exec.Command("go", "run", "rabbitonce/proxy/internal/dev/cmd/databases")}
+	const starter = "rabbitonce/proxy/internal/dev/cmd/databases"
+	d := &databases{program: exec.Command("go", "run", starter)}
 	d.program.Stderr = os.Stderr
 	input, inErr := d.program.StdinPipe()
 	output, outErr := d.program.StdoutPipe()
