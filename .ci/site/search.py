@@ -5,10 +5,8 @@ Zensical finds whole sections, and ranks matches in titles first. A row of a lon
 
 import html
 import json
-import re
 from pathlib import Path
 
-from markdown_it.tree import SyntaxTreeNode
 from pages import page_name, parse, row_anchor, rows_of, text_of
 
 PAGES = [
@@ -24,7 +22,6 @@ def index_rows(index_file: Path) -> None:
     """Adds the rows whose first cell quotes a name or a message to Zensical's index."""
     index = json.loads(index_file.read_bytes())
     items = {item["location"]: item for item in index["items"]}
-    texts = program_texts()
 
     for page in PAGES:
         location = str(page_name(page).with_suffix(".html"))
@@ -37,39 +34,9 @@ def index_rows(index_file: Path) -> None:
             result = {
                 "location": f"{location}#{row_anchor(row)}",
                 "level": 2,
-                "title": html.escape(complete(name, texts), quote=False),
+                "title": html.escape(text_of(name), quote=False),
                 "text": html.escape(" · ".join(filter(None, map(text_of, others))), quote=False),
             }
             index["items"].append(items[location] | result)
 
     index_file.write_text(json.dumps(index), encoding="utf-8")
-
-
-def complete(cell: SyntaxTreeNode, texts: list[str]) -> str:
-    """The manual shortens log messages with three dots. An operator pastes a whole one, and each of its words must match."""
-    title = text_of(cell)
-
-    for part in cell.walk():
-        if part.type != "code_inline" or not part.content.endswith("..."):
-            continue
-
-        beginning = part.content.removesuffix("...")
-        messages = [text for text in texts if text.startswith(beginning)]
-        if messages:
-            title = title.replace(part.content, " / ".join(messages))
-
-    return title
-
-
-def program_texts() -> list[str]:
-    """Returns the strings in the program's source, with those that + connects as one."""
-    texts = set()
-
-    for file in [*Path("proxy").rglob("*.go"), *Path("dedup").rglob("*.go")]:
-        if file.name.endswith("_test.go") or file.is_relative_to("proxy/internal/dev"):
-            continue
-
-        source = re.sub(r'"\s*\+\s*"', "", file.read_text(encoding="utf-8"))
-        texts.update(re.findall(r'"([^"\n]*)"', source))
-
-    return sorted(texts)
