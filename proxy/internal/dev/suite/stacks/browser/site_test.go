@@ -126,6 +126,7 @@ func (r siteReader) judge(t *testing.T, name string) {
 	}
 
 	r.events = slices.DeleteFunc(r.events, isInlineRequest)
+	r.events = slices.DeleteFunc(r.events, isAutofocusNotice)
 	r.quiet(t, r.site)
 	r.events = nil
 }
@@ -133,6 +134,11 @@ func (r siteReader) judge(t *testing.T, name string) {
 // isInlineRequest recognizes the theme's icons, which are part of its style sheet.
 func isInlineRequest(event message) bool {
 	return event.Method == "Network.requestWillBeSent" && strings.Contains(string(event.Params), `"url":"data:`)
+}
+
+// isAutofocusNotice recognizes the browser's remark that an anchor in the URL wins over the search field.
+func isAutofocusNotice(event message) bool {
+	return event.Method == "Log.entryAdded" && strings.Contains(string(event.Params), "Autofocus processing was blocked")
 }
 
 // clickOn clicks with the mouse, so the element must be visible.
