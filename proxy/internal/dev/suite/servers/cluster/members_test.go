@@ -60,7 +60,7 @@ func rejectAll(testkit.Received) testkit.Action { return testkit.Action{Status: 
 // fillDeadLetters starts the replica, and lets its service reject n messages.
 func (d *deployment) fillDeadLetters(n int) {
 	d.Helper()
-	d.env["FORWARD_BRAKE_AFTER"] = "0" // no message succeeds
+	d.env["FORWARD_BRAKE_AFTER"] = "0" // no message succeeds, so the brake would hold all after the third rejection
 	d.start()
 	d.send(numbered("reject", 0, n)...)
 

@@ -33,7 +33,7 @@ const pausedForService = `rabbitonce_queue_paused{queue=%q,why="service"}`
 // testKilledAndAway: the service is killed between its work and its answer, and stays away for longer than all retries take.
 func (r recipe) testKilledAndAway(t *testing.T, settings env) {
 	t.Parallel()
-	s := r.start(t, env{"FORWARD_TIMEOUT": timeLimit.String(), "FORWARD_BRAKE_AFTER": ""}, settings)
+	s := r.start(t, env{"FORWARD_TIMEOUT": timeLimit.String()}, settings)
 	s.publish(s.batch("before", 2*workers, nil)...)
 	s.finished(2 * workers)
 

@@ -76,7 +76,7 @@ func TestServersBehindProxies(t *testing.T) {
 func newProxiedTest(t *testing.T, p proxied, h *host, maxAge time.Duration) *serverTest {
 	t.Helper()
 	s := newServerTest(t, h, env{
-		"FORWARD_URL": h.url + "/hook.php", "FORWARD_HEALTH_PATH": p.health, "FORWARD_BRAKE_AFTER": "20", "FORWARD_TIMEOUT": timeLimit.String(),
+		"FORWARD_URL": h.url + "/hook.php", "FORWARD_HEALTH_PATH": p.health, "FORWARD_TIMEOUT": timeLimit.String(),
 		"RETRY_MAX_AGE": maxAge.String(), "ADMIN_ADDR": h.reserve(),
 	})
 	s.publish(s.batch("before", 2*workers, nil)...)

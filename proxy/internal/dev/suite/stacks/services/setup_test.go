@@ -45,8 +45,7 @@ type message struct {
 // env are environment variables of a replica.
 type env map[string]string
 
-// newServerTest returns a test whose replica is consuming. The brake is off, because it would make a failing service look like a
-// slow one.
+// newServerTest returns a test whose replica is consuming.
 func newServerTest(t *testing.T, h *host, settings env) *serverTest {
 	t.Helper()
 	queue := fmt.Sprintf("%s.%d", strings.ReplaceAll(t.Name(), "/", "."), queueNumber.Add(1))
@@ -57,7 +56,7 @@ func newServerTest(t *testing.T, h *host, settings env) *serverTest {
 	s.Must(s.client.DeclareSource(s.dead, nil))
 	all := env{
 		"RABBITMQ_URL": shared.Broker.URL, "REDIS_URL": shared.Redis.URL, "QUEUES": s.queue, "FORWARD_URL": h.url + "/work",
-		"DEDUP_PREFIX": s.queue, "LOG_LEVEL": "debug", "FORWARD_BRAKE_AFTER": "0", "RETRY_BACKOFF": "200ms",
+		"DEDUP_PREFIX": s.queue, "LOG_LEVEL": "debug", "RETRY_BACKOFF": "200ms",
 		"FORWARD_CONCURRENCY": strconv.Itoa(workers), "SHUTDOWN_GRACE": "2m",
 	}
 	maps.Copy(all, settings)

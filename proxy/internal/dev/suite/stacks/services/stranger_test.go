@@ -79,7 +79,7 @@ func TestServersWhileAStrangerAnswers(t *testing.T) {
 }
 
 // defaults undoes the settings by which newServerTest shortens a test.
-var defaults = env{"FORWARD_BRAKE_AFTER": "", "RETRY_BACKOFF": "", "FORWARD_CONCURRENCY": "", "LOG_LEVEL": ""}
+var defaults = env{"RETRY_BACKOFF": "", "FORWARD_CONCURRENCY": "", "LOG_LEVEL": ""}
 
 func (c stranger) testHoldsTheQueue(t *testing.T) {
 	s := c.start(t, defaults)
