@@ -54,6 +54,7 @@ func TestPageWarnsWhenMostRequestsFail(t *testing.T) {
 	}
 	s.until(t, `"retrying": 30`, `"waiting": 0`, `"done": 3`)
 	s.untilPageSays(t, "<b>30</b> in wait queues")
+	s.untilStoreKeepsUp(t, "failing", 3)
 
 	for _, l := range []look{desk, smallPhone} {
 		page := s.browser.see(t, s.replica.HealthURL, "failing", l)

@@ -100,6 +100,21 @@ func (s *pageTest) untilWorking(t *testing.T, queues int) {
 	must.Succeed(t, err)
 }
 
+// untilStoreKeepsUp waits until a queue has finished that many messages, and no queue reports a slow store. On a busy
+// machine the store really is slow under traffic, and that notice takes the headline. It must end after the traffic.
+func (s *pageTest) untilStoreKeepsUp(t *testing.T, queue string, done uint64) {
+	t.Helper()
+	hasFinished := func(q status.Queue) bool { return q.Name == queue && q.Counts["done"] >= done }
+	isLimited := func(q status.Queue) bool { return q.SlowStore != nil }
+
+	err := s.replica.WaitFor(s.ctx, "/status", func(_ int, body []byte) bool {
+		var now status.Status
+		must.Succeed(t, json.Unmarshal(body, &now))
+		return slices.ContainsFunc(now.Queues, hasFinished) && !slices.ContainsFunc(now.Queues, isLimited)
+	})
+	must.Succeed(t, err)
+}
+
 func (s *pageTest) publish(t *testing.T, queue string, messages ...amqp.Publishing) {
 	t.Helper()
 	must.Succeed(t, s.client.PublishTo(s.ctx, queue, messages...))
@@ -144,8 +159,9 @@ func TestPage(t *testing.T) {
 		page.wants(t, "All 3 queues are consumed", "No message arrived")
 	})
 
-	s.traffic(t)
+	orders := s.traffic(t)
 	s.sampled(t)
+	s.untilStoreKeepsUp(t, "orders", orders)
 	t.Run("all well, with traffic", func(t *testing.T) {
 		for _, l := range []look{desk, night, phone, plain, docsDay, docsNight} {
 			page := s.browser.see(t, s.replica.HealthURL, "traffic", l)
@@ -221,8 +237,8 @@ func TestPage(t *testing.T) {
 	})
 }
 
-// traffic publishes messages of all kinds for a while, more and fewer.
-func (s *pageTest) traffic(t *testing.T) {
+// traffic publishes messages of all kinds for a while, more and fewer. It returns the number of different orders.
+func (s *pageTest) traffic(t *testing.T) (orders uint64) {
 	t.Helper()
 	const pause = 250 * time.Millisecond
 	rounds := int(*traffic / pause)
@@ -232,6 +248,7 @@ func (s *pageTest) traffic(t *testing.T) {
 		for i := range 6 + 8*(round%120)/60 {
 			id := fmt.Sprintf("order-%d-%d", round, i)
 			s.publish(t, "orders", order(id, "work"))
+			orders++
 			if i == 0 && round%7 == 0 {
 				s.publish(t, "orders", order(id, "work"))
 			}
@@ -244,10 +261,12 @@ func (s *pageTest) traffic(t *testing.T) {
 			s.publish(t, "refunds", order("lost", "lose")) // it waits for a minute, so not in the queue whose waiting messages are counted
 		case round%40 == 20:
 			s.publish(t, "orders", order(fmt.Sprintf("failed-%d", round), "fail"))
+			orders++
 		}
 		<-tick.C
 	}
 	s.until(t, `"duplicates": `+fmt.Sprint((rounds+6)/7))
+	return orders
 }
 
 // TestPageBrake shows the brake of a queue whose service refuses everything.
