@@ -26,7 +26,11 @@ func (*repeatedToken) Spellings(text string) []string { return []string{strings.
 
 func TestABuiltBodyIsSentWithTheMethodAndTheHeadersThatItRead(t *testing.T) {
 	describe := func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			t.Errorf("read the request: %v", err)
+		}
+
 		tokens := strings.Count(string(body), r.Header.Get("X-Token"))
 		_, _ = fmt.Fprintf(w, "%s %s %v %d", r.Method, r.Header.Get("Content-Type"), r.Header["Content-Encoding"], tokens)
 	}

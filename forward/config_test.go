@@ -26,6 +26,11 @@ func TestConfigDefaults(t *testing.T) {
 }
 
 func TestConfigValidate(t *testing.T) {
+	const noID = "FORWARD_LOOKUP_URL has no {id}: it must identify one message, like http://localhost:8080/payments/{id}; " +
+		"for a search, set FORWARD_LOOKUP_TEXT"
+	const unknownPlaceholder = "FORWARD_HEADERS: A has a placeholder that does not exist: " +
+		"use {queue}, {id}, {routing-key}, {type}, {message-id}, {correlation-id}, {header:NAME}, {json:/POINTER}, {mark} or {hash}"
+
 	cases := map[string]struct {
 		change func(*Config)
 		want   []string
@@ -35,7 +40,7 @@ func TestConfigValidate(t *testing.T) {
 		"dead letter":      {func(c *Config) { c.OnUnknown, c.UnknownMax = UnknownDeadLetter, 0 }, nil},
 		"lookup":           {func(c *Config) { c.OnUnknown = "lookup" }, []string{"FORWARD_LOOKUP_URL is missing: FORWARD_ON_UNKNOWN=lookup needs it, like http://localhost:8080/payments/{id}"}},
 		"lookup, fine":     {func(c *Config) { c.OnUnknown, c.LookupURL = "lookup", "http://app/{queue}/{id}" }, nil},
-		"lookup, no id":    {func(c *Config) { c.LookupURL = "http://app/{queue}" }, []string{"FORWARD_LOOKUP_URL has no {id}: it must identify one message, like http://localhost:8080/payments/{id}; for a search, set FORWARD_LOOKUP_TEXT"}},
+		"lookup, no id":    {func(c *Config) { c.LookupURL = "http://app/{queue}" }, []string{noID}},
 		"lookup, by type":  {func(c *Config) { c.LookupURL = "http://app/{type}/{id}" }, []string{"FORWARD_LOOKUP_URL has the placeholder {type}: only {id} and {queue} are available in a lookup"}},
 		"lookup, no URL":   {func(c *Config) { c.LookupURL = "app/{id}" }, []string{"FORWARD_LOOKUP_URL " + errURLSyntax.Error()}},
 		"rate":             {func(c *Config) { c.Rate = -1 }, []string{"FORWARD_RATE is -1: set requests per second (at least 0.002), or leave it unset for no limit"}},
@@ -49,7 +54,7 @@ func TestConfigValidate(t *testing.T) {
 		"headers, kept":    {func(c *Config) { c.Headers = "Connection: keep-alive" }, []string{"FORWARD_HEADERS sets Connection, which belongs to the connection and not to the message"}},
 		"headers, closed":  {func(c *Config) { c.Headers = "connection: {id}" }, []string{"FORWARD_HEADERS sets connection, which belongs to the connection and not to the message"}},
 		"headers, twice":   {func(c *Config) { c.Headers = "A: b\na: c" }, []string{"FORWARD_HEADERS sets a twice: keep one line"}},
-		"headers, unknown": {func(c *Config) { c.Headers = "A: {routingkey}" }, []string{"FORWARD_HEADERS: A has a placeholder that does not exist: use {queue}, {id}, {routing-key}, {type}, {message-id}, {correlation-id}, {header:NAME}, {json:/POINTER}, {mark} or {hash}"}},
+		"headers, unknown": {func(c *Config) { c.Headers = "A: {routingkey}" }, []string{unknownPlaceholder}},
 		"headers, bytes":   {func(c *Config) { c.Headers = "A: s\x01cret" }, []string{"FORWARD_HEADERS sets A to a value with characters that HTTP cannot carry: percent-encode them"}},
 		"headers, host":    {func(c *Config) { c.Headers = "Host: a b/c" }, []string{"FORWARD_HEADERS sets Host to an invalid value: use a host name with an optional port, the same for all messages"}},
 		"health":           {func(c *Config) { c.HealthPath = "healthz" }, []string{errHealthPath.Error()}},

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -16,12 +17,16 @@ func overBothProtocols(t *testing.T, name string, handler http.HandlerFunc, test
 
 func answerWith(status int, headerLine, body string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		_, _ = io.Copy(io.Discard, r.Body)
+		if _, err := io.Copy(io.Discard, r.Body); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+
 		if name, value, found := strings.Cut(headerLine, ": "); found {
 			w.Header().Set(name, value)
 		}
 		w.WriteHeader(status)
-		_, _ = io.WriteString(w, body)
+		fmt.Fprint(w, body)
 	}
 }
 

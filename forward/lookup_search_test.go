@@ -1,12 +1,11 @@
 package forward
 
 import (
+	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/http/fcgi"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -14,12 +13,14 @@ import (
 
 // serveSearch answers with the status and the number of bytes that the query names, as in ?q=200-10.
 func serveSearch(w http.ResponseWriter, r *http.Request) {
-	statusText, sizeText, _ := strings.Cut(r.URL.Query().Get("q"), "-")
-	status, _ := strconv.Atoi(statusText)
-	size, _ := strconv.Atoi(sizeText)
+	var status, size int
+	if _, err := fmt.Sscanf(r.URL.Query().Get("q"), "%d-%d", &status, &size); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
 
 	w.WriteHeader(status)
-	_, _ = io.WriteString(w, strings.Repeat("x", size))
+	fmt.Fprint(w, strings.Repeat("x", size))
 }
 
 func TestASearchReturnsOnlyWholeAnswers(t *testing.T) {
@@ -29,7 +30,12 @@ func TestASearchReturnsOnlyWholeAnswers(t *testing.T) {
 			must(t, err)
 
 			var serving sync.WaitGroup
-			serving.Go(func() { _ = serve(listener, http.HandlerFunc(serveSearch)) })
+			serving.Go(func() {
+				err := serve(listener, http.HandlerFunc(serveSearch))
+				if !errors.Is(err, net.ErrClosed) {
+					t.Errorf("serve: %v", err)
+				}
+			})
 			defer serving.Wait()
 			defer listener.Close()
 

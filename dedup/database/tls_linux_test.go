@@ -54,7 +54,11 @@ func TestTheSystemsCAsVouchOnlyForTheNamedHost(t *testing.T) {
 			handshake := make(chan error, 1)
 			go func() { handshake <- acceptTLS(listener, c.scheme, web.TLS.Certificates) }()
 
-			_, port, _ := net.SplitHostPort(listener.Addr().String())
+			_, port, err := net.SplitHostPort(listener.Addr().String())
+			if err != nil {
+				t.Fatal(err)
+			}
+
 			loginErr := tryLogin(t, c.scheme+"://u:p@"+c.host+":"+port+"/shop?"+c.query)
 			_ = listener.Close()
 

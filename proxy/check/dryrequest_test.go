@@ -90,7 +90,7 @@ func dialHandler(handler http.Handler) func(context.Context, string, string) (ne
 		response := recorder.Result()
 		response.ContentLength = int64(recorder.Body.Len())
 		response.Close = true
-		_ = response.Write(conn) // a probe hangs up after the status
+		_ = response.Write(conn) //nolint:errcheck // a probe hangs up after the status
 	}
 
 	return func(context.Context, string, string) (net.Conn, error) {

@@ -22,7 +22,8 @@ If a replica changes the record meanwhile, the record is checked again before it
 Without ID, it prepares a replay: --done with --since, --until or --ids deletes the selected successes of the queue, and no other
 records. It asks first on a terminal, and is safe to interrupt. Without --ids, it needs Redis and the permission +scan.
 
-Exit code 0 if a record was deleted, and after a dry run; 1 if there is none or the deletion was refused; 2 for invalid arguments or configuration.`,
+Exit code 0 if a record was deleted, and after a dry run; 1 if there is none or the deletion was refused; ` +
+			`2 for invalid arguments or configuration.`,
 		setup: func(flags *flag.FlagSet) action {
 			var options inspect.ForgetOptions
 			var many forgetMany

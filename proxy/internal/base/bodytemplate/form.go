@@ -54,7 +54,7 @@ func checkForm(d *draft) (values []string, err error) {
 			return nil, d.errorAt(offset, "a placeholder in the name of a field", "write NAME={...}")
 		}
 
-		decoded, _ := url.QueryUnescape(value) // formMistakes covers its only error
+		decoded, _ := url.QueryUnescape(value) //nolint:errcheck // formMistakes covers its only error
 		values = append(values, value, decoded)
 		position += len(field) + len("&")
 	}

@@ -60,7 +60,7 @@ func (a argument) Format(out fmt.State, verb rune) {
 	default:
 		text = Prose(fmt.Sprintf(fmt.FormatString(out, verb), value))
 	}
-	_, _ = out.Write([]byte(text)) // cannot fail: out is a buffer
+	_, _ = out.Write([]byte(text)) //nolint:errcheck // cannot fail: out is a buffer
 }
 
 // Restore marks the commands again after texts have passed through a plain string, such as a released field or the

@@ -63,7 +63,11 @@ func findConsole(port int) (pid int, found bool) {
 		return 0, false
 	}
 
-	descriptors, _ := filepath.Glob("/proc/[0-9]*/fd/*") // fails only for a bad pattern
+	descriptors, err := filepath.Glob("/proc/[0-9]*/fd/*")
+	if err != nil {
+		return 0, false
+	}
+
 	for _, descriptor := range descriptors {
 		process := filepath.Dir(filepath.Dir(descriptor))
 		if linkTarget(descriptor) == socket && isConsole(process) {

@@ -78,7 +78,7 @@ func (s *shop) get(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusOK)
 	case "/orders":
 		found := s.search(r.URL.Query().Get("search"))
-		_ = json.NewEncoder(w).Encode(found) // fails only if the caller has gone
+		_ = json.NewEncoder(w).Encode(found) //nolint:errcheck // fails only if the caller has gone
 	default:
 		http.NotFound(w, r)
 	}

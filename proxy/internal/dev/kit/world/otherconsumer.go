@@ -34,7 +34,7 @@ func (w *World) StartOtherConsumer(prefetch int, perMessage time.Duration) (stop
 		for delivery := range deliveries {
 			select {
 			case <-time.After(perMessage):
-				_ = delivery.Ack(false) // fails only if the connection has ended
+				_ = delivery.Ack(false) //nolint:errcheck // fails only if the connection has ended
 			case <-stopped:
 			}
 		}

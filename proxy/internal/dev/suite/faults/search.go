@@ -1,7 +1,7 @@
 package faults
 
 import (
-	"io"
+	"fmt"
 	"maps"
 	"net/http"
 	"strings"
@@ -78,10 +78,10 @@ func (s *service) search(w http.ResponseWriter, r *http.Request) {
 	askedAt := time.Now()
 
 	if worked, _ := s.progress(s.searches.idOf(mark).Value); worked {
-		_, _ = io.WriteString(w, `["`+mark+`"]`)
+		fmt.Fprint(w, `["`+mark+`"]`)
 		return
 	}
 
 	s.searches.noteMiss(mark, askedAt)
-	_, _ = io.WriteString(w, "[]")
+	fmt.Fprint(w, "[]")
 }

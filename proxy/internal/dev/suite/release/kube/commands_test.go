@@ -74,7 +74,7 @@ func TestAnAbandonedConsoleIsReplaced(t *testing.T) {
 		must.Contain(t, line, "Open this in a browser")
 
 		s.Must(kubectl.Process.Kill())
-		_ = kubectl.Wait() // reports the kill
+		_ = kubectl.Wait() //nolint:errcheck // reports the kill
 	}
 
 	startAndAbandon("console")

@@ -87,7 +87,8 @@ func TestAFailingBindingIsShownAndStopsNothing(t *testing.T) {
 		r.WantMetric(bindingsUp, 0)
 		r.WantState(status.StateWaiting, "bindings of queue orders: bind to billing/paid", "declare the exchange")
 		w.WantLogged(1, "waiting", "part=bindings")
-		must.Contain(t, w.Command("check").Stdout, "FAIL  process of orders", "a binding of RABBITMQ_BIND fails", "the exchange billing does not exist")
+		must.Contain(t, w.Command("check").Stdout,
+			"FAIL  process of orders", "a binding of RABBITMQ_BIND fails", "the exchange billing does not exist")
 
 		w.Broker.DeclareExchange("billing", "direct")
 		time.Sleep(1100 * time.Millisecond)

@@ -37,12 +37,14 @@ func TestSuspiciousAnswersAreReportedAndChangeNoOutcome(t *testing.T) {
 		then     world.Reply
 		kind     string // empty for a sound service
 	}{
-		"successes become pages":  {before: twenty(ok), then: webPage, kind: "web-page"},
-		"a login from the start":  {then: world.Reply{Body: page + `<input type="password">`}, kind: "web-page"},
-		"a file from the start":   {before: []world.Reply{ok}, then: with(200, "Etag", `"29cd-5f1a"`, page), kind: "web-page"},
-		"200 instead of 204":      {before: twenty(noContent), then: ok, kind: "status-changed"},
-		"Caddy's own answer":      {before: twenty(viaCaddy), then: fromCaddy, kind: "proxy-answer"},
-		"a redirect to a login":   {settings: "FORWARD_STATUS_DONE=302", then: with(302, "Location", "/wp-login.php", ""), kind: "login-redirect"},
+		"successes become pages": {before: twenty(ok), then: webPage, kind: "web-page"},
+		"a login from the start": {then: world.Reply{Body: page + `<input type="password">`}, kind: "web-page"},
+		"a file from the start":  {before: []world.Reply{ok}, then: with(200, "Etag", `"29cd-5f1a"`, page), kind: "web-page"},
+		"200 instead of 204":     {before: twenty(noContent), then: ok, kind: "status-changed"},
+		"Caddy's own answer":     {before: twenty(viaCaddy), then: fromCaddy, kind: "proxy-answer"},
+		"a redirect to a login": {
+			settings: "FORWARD_STATUS_DONE=302", then: with(302, "Location", "/wp-login.php", ""), kind: "login-redirect",
+		},
 		"source code":             {then: world.Reply{Body: "\ufeff<?php // Private"}, kind: "source-code"},
 		"a late fatal error":      {then: world.Reply{Body: strings.Repeat("x", 5000) + fatal}, kind: "fatal-error"},
 		"an unknown action":       {then: with(200, "Delivery-Action", "retry", ""), kind: "unknown-action"},
