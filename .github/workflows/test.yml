@@ -16,7 +16,7 @@ jobs:
   test:
     name: ${{ matrix.job }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 55
     strategy:
       fail-fast: false
       matrix:
@@ -30,3 +30,8 @@ jobs:
         with:
           job: ${{ matrix.job }}
       - run: .ci/in-debian .ci/run ${{ matrix.job }}
+        timeout-minutes: 45 # below the job's limit, which leaves time to keep the logs
+      - if: failure() || cancelled()
+        uses: ./.github/actions/keep-logs
+        with:
+          job: ${{ matrix.job }}

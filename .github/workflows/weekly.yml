@@ -25,4 +25,13 @@ jobs:
         with:
           fetch-depth: 0 # tests build earlier releases
           persist-credentials: false
-      - run: .ci/in-debian make ${{ matrix.target }} TOOLS_FROM=source # the newest Kubernetes and Helm
+      - name: make ${{ matrix.target }}
+        run: |
+          mkdir -p .cache/ci/servers
+          .ci/in-debian env RABBITONCE_TEST_LOGS=/src/.cache/ci/servers GOTESTSUM_JSONFILE=/src/.cache/ci/${{ matrix.target }}.json \
+            make ${{ matrix.target }} TOOLS_FROM=source # the newest Kubernetes and Helm
+        timeout-minutes: 345 # below the job's limit, which leaves time to keep the logs
+      - if: failure() || cancelled()
+        uses: ./.github/actions/keep-logs
+        with:
+          job: ${{ matrix.target }}
