@@ -6,10 +6,6 @@ SHELL := /bin/bash
 # What .ci/conda has installed, where apt cannot be used.
 export PATH := $(CURDIR)/.cache/conda/bin:$(PATH)
 
-GOFUMPT_VERSION := v0.12.0
-STATICCHECK_VERSION := v0.8.2
-GOVULNCHECK_VERSION := v1.10.0
-GOTESTSUM_VERSION := v1.13.0
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 FUZZTIME ?= 10s
 SEQUENCES ?= 10000
@@ -24,11 +20,17 @@ APPLICATIONS ?= gitea trac wordpress
 FAULTS_SECONDS ?= 300
 MACOS ?= arm64 amd64
 
-# Tools are built once for each version, theirs and Go's.
+# Each tool is pinned in a module of its own, so that a target downloads only what it runs. A new Go builds them anew.
 TOOLS := .cache/bin/$(shell go env GOVERSION)
-GOFUMPT := $(TOOLS)/$(GOFUMPT_VERSION)/gofumpt
-STATICCHECK := $(TOOLS)/$(STATICCHECK_VERSION)/staticcheck
-GOTESTSUM := $(TOOLS)/$(GOTESTSUM_VERSION)/gotestsum
+ACTIONLINT := $(TOOLS)/actionlint
+GOFUMPT := $(TOOLS)/gofumpt
+GOLANGCI_LINT := $(TOOLS)/golangci-lint
+GOTESTSUM := $(TOOLS)/gotestsum
+GOVULNCHECK := $(TOOLS)/govulncheck
+STATICCHECK := $(TOOLS)/staticcheck
+
+# golangci-lint and shellcheck judge only lines that are new since this commit.
+LINT_BASE := acde830e
 
 GO_FILES = $$(find . -name '*.go' -not -path './.*/*')
 
@@ -114,13 +116,21 @@ job-faults: mutations faults ## test under random faults, briefly
 ##@ Parts of the jobs
 
 # vet runs without tags too, to show that the tests compile for a plain go test.
-lint: $(GOFUMPT) $(STATICCHECK) ## check formatting, run vet and staticcheck, and check that every test is in a job
+lint: lint-new $(GOFUMPT) $(STATICCHECK) $(ACTIONLINT) ## check formatting, run all linters, and check that every test is in a job
 	@unformatted=$$($(GOFUMPT) -l $(GO_FILES)); \
 	if [[ -n "$$unformatted" ]]; then printf 'not formatted (make format):\n%s\n' "$$unformatted" >&2; exit 1; fi
 	go vet -pgo=off -tags $(TAGS) ./...
 	go vet -pgo=off ./...
 	$(STATICCHECK) -tags $(TAGS) ./...
+	$(ACTIONLINT)
 	go test -count=1 -tags release $(SUITE)/release/workflows
+
+lint-new: $(GOLANGCI_LINT) ## run only shellcheck and golangci-lint, which judge new lines
+	@git cat-file -e $(LINT_BASE) || { echo "lint needs the full git history: run git fetch --unshallow" >&2; exit 1; }
+	@.ci/install shellcheck
+	.ci/lint-shell $(LINT_BASE)
+	GOLANGCI_LINT_CACHE="$(CURDIR)/.cache/golangci-lint" \
+		$(GOLANGCI_LINT) run --config .ci/golangci.yml --new-from-rev $(LINT_BASE) --build-tags $(TAGS) ./...
 
 names: $(GOTESTSUM) ## compare the exported names with those of the releases
 	@$(GO_TEST) -count=1 -tags release $(SUITE)/release/compat
@@ -333,8 +343,8 @@ docs-check: docs-commands ## run the manual's commands, and the part of make tes
 site: ## build the manual as a site with search, into .cache/site/public; needs Python
 	@.ci/site/build
 
-vulnerabilities: ## look for known vulnerabilities in what the program calls
-	go run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION) .
+vulnerabilities: $(GOVULNCHECK) ## look for known vulnerabilities in what the program calls
+	$(GOVULNCHECK) .
 
 reference: ## update docs/5-reference/configuration.md from the settings
 	go test -count=1 -run TestConfigurationPageIsGenerated ./proxy -reference.write
@@ -354,14 +364,6 @@ packages: build ## build .deb, .rpm and .tar.gz into dist
 clean: ## remove build output and caches
 	rm -rf $(if $(filter Linux,$(shell uname -s)),--one-file-system) .cache dist rabbitonce
 
-$(GOFUMPT):
-	@echo "==> building gofumpt $(GOFUMPT_VERSION)" >&2
-	@GOBIN="$(CURDIR)/$(@D)" go install mvdan.cc/gofumpt@$(GOFUMPT_VERSION)
-
-$(STATICCHECK):
-	@echo "==> building staticcheck $(STATICCHECK_VERSION)" >&2
-	@GOBIN="$(CURDIR)/$(@D)" go install honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION)
-
-$(GOTESTSUM):
-	@echo "==> building gotestsum $(GOTESTSUM_VERSION)" >&2
-	@GOBIN="$(CURDIR)/$(@D)" go install gotest.tools/gotestsum@$(GOTESTSUM_VERSION)
+$(TOOLS)/%: .ci/modules/%/go.mod
+	@echo "==> building $*" >&2
+	@GOBIN="$(CURDIR)/$(@D)" CGO_ENABLED=0 go install -C $(<D) -ldflags '-s -w' tool

@@ -7,8 +7,57 @@ updates:
     groups:
       modules:
         patterns: ["*"]
+  - package-ecosystem: gomod
+    directories:
+      - /.ci/modules/actionlint
+      - /.ci/modules/containerd
+      - /.ci/modules/cyclonedx-gomod
+      - /.ci/modules/etcd
+      - /.ci/modules/gofumpt
+      - /.ci/modules/golangci-lint
+      - /.ci/modules/gotestsum
+      - /.ci/modules/govulncheck
+      - /.ci/modules/helm
+      - /.ci/modules/helm-docs
+      - /.ci/modules/kubeconform
+      - /.ci/modules/kustomize
+      - /.ci/modules/nfpm
+      - /.ci/modules/staticcheck
+    schedule:
+      interval: weekly
+    # Go marks a tool's module as indirect, and Dependabot skips those by default. The tools choose their own libraries.
+    allow:
+      - { dependency-type: all, dependency-name: github.com/CycloneDX/cyclonedx-gomod }
+      - { dependency-type: all, dependency-name: github.com/containerd/containerd/v2 }
+      - { dependency-type: all, dependency-name: github.com/golangci/golangci-lint/v2 }
+      - { dependency-type: all, dependency-name: github.com/goreleaser/nfpm/v2 }
+      - { dependency-type: all, dependency-name: github.com/helm-unittest/helm-unittest }
+      - { dependency-type: all, dependency-name: github.com/norwoodj/helm-docs }
+      - { dependency-type: all, dependency-name: github.com/rhysd/actionlint }
+      - { dependency-type: all, dependency-name: github.com/yannh/kubeconform }
+      - { dependency-type: all, dependency-name: go.etcd.io/etcd/server/v3 }
+      - { dependency-type: all, dependency-name: golang.org/x/vuln }
+      - { dependency-type: all, dependency-name: gotest.tools/gotestsum }
+      - { dependency-type: all, dependency-name: helm.sh/helm/v3 }
+      - { dependency-type: all, dependency-name: helm.sh/helm/v4 }
+      - { dependency-type: all, dependency-name: honnef.co/go/tools }
+      - { dependency-type: all, dependency-name: mvdan.cc/gofumpt }
+      - { dependency-type: all, dependency-name: sigs.k8s.io/kustomize/kustomize/v5 }
+    groups:
+      tools:
+        patterns: ["*"]
+  # Kubernetes and its libraries must be updated together.
+  - package-ecosystem: gomod
+    directories: [/.ci/modules/kubernetes]
+    schedule:
+      interval: weekly
+    allow:
+      - { dependency-type: all, dependency-name: k8s.io/* }
+    groups:
+      kubernetes:
+        patterns: ["*"]
   - package-ecosystem: github-actions
-    directory: /
+    directories: [/, /.github/actions/*]
     schedule:
       interval: weekly
     groups:

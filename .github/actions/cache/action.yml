@@ -18,7 +18,6 @@ runs:
       with:
         path: |
           .cache/go
-          .cache/bin/go*
           .cache/tools
-        key: ${{ inputs.job }}:${{ hashFiles('go.sum', 'Makefile', '.ci/tools') }}:${{ steps.week.outputs.number }}
+        key: ${{ inputs.job }}:${{ hashFiles('go.sum', 'Makefile', '.ci/tools', '.ci/modules/*/go.mod') }}:${{ steps.week.outputs.number }}
         restore-keys: "${{ inputs.job }}:"

@@ -13,7 +13,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
-// command is one run of go test, go vet or staticcheck.
+// command is one run of go test, go vet, staticcheck or golangci-lint.
 type command struct {
 	tags      []string // with "race" under the race detector
 	packages  []string // patterns from the root, such as dedup or proxy/...
@@ -24,6 +24,8 @@ var (
 	testProgram = regexp.MustCompile(`\bgo test |/gotestsum --format`)
 	vetProgram  = regexp.MustCompile(`\bgo vet `)
 	lintProgram = regexp.MustCompile(`/staticcheck `)
+
+	newLintProgram = regexp.MustCompile(`/golangci-lint run `)
 )
 
 // dryRun returns the recipes that make would run for these targets, one to a line.
@@ -65,7 +67,7 @@ func parseCommand(line string) command {
 		topLevel, _, _ := strings.Cut(word, "/")
 
 		switch {
-		case previous == "-tags":
+		case previous == "-tags" || previous == "--build-tags":
 			c.tags = append(c.tags, strings.Split(word, ",")...)
 		case previous == "-run":
 			c.run = topLevel

@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"gopkg.in/yaml.v3"
 
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
@@ -33,7 +32,7 @@ func TestLintSeesEveryFile(t *testing.T) {
 	recipes := dryRun(t, "job-lint")
 	files := sourceFiles(t)
 
-	for name, program := range map[string]*regexp.Regexp{"vet": vetProgram, "staticcheck": lintProgram} {
+	for name, program := range map[string]*regexp.Regexp{"vet": vetProgram, "staticcheck": lintProgram, "golangci-lint": newLintProgram} {
 		for _, problem := range filesLeftOut(commandsOf(program, recipes), files) {
 			t.Errorf("%s: %s", name, problem)
 		}
@@ -121,18 +120,8 @@ func filesLeftOut(commands []command, files []sourceFile) []string {
 func matrixOf(t *testing.T, workflow, key string) []string {
 	t.Helper()
 
-	text, err := os.ReadFile(path.Join(root, ".github/workflows", workflow))
-	must.Succeed(t, err)
-
-	var parsed struct {
-		Jobs map[string]struct {
-			Strategy struct{ Matrix map[string][]string }
-		}
-	}
-	must.Succeed(t, yaml.Unmarshal(text, &parsed))
-
 	var values []string
-	for _, job := range parsed.Jobs {
+	for _, job := range jobsOf(t, workflow) {
 		values = append(values, job.Strategy.Matrix[key]...)
 	}
 

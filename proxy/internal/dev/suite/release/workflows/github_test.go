@@ -1,0 +1,115 @@
+//go:build release
+
+package workflows
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"gopkg.in/yaml.v3"
+
+	"rabbitonce/proxy/internal/dev/kit/must"
+)
+
+type job struct {
+	Minutes  int `yaml:"timeout-minutes"`
+	Needs    any // a name or a list
+	Env      map[string]string
+	Strategy struct{ Matrix map[string][]string }
+	Steps    []step
+}
+
+type step struct {
+	Minutes       int `yaml:"timeout-minutes"`
+	If, Uses, Run string
+}
+
+func TestAHangingStepEndsBeforeItsJob(t *testing.T) {
+	for _, file := range filesMatching(t, ".github/workflows/*.yml") {
+		for name, job := range jobsOf(t, path.Base(file)) {
+			total := 0
+			for _, step := range job.Steps {
+				total += step.Minutes
+				if step.Run != "" && step.Minutes == 0 {
+					t.Errorf("%s, job %s: the step %q needs timeout-minutes", file, name, step.Run)
+				}
+			}
+
+			if total >= job.Minutes {
+				t.Errorf("%s, job %s: timeout-minutes is %d, and must be above the steps' %d", file, name, job.Minutes, total)
+			}
+		}
+	}
+}
+
+func TestJobsThatTestKeepTheirLogs(t *testing.T) {
+	want := step{If: "failure() || cancelled()", Uses: "./.github/actions/keep-logs"}
+
+	for workflow, name := range map[string]string{"test.yml": "test", "weekly.yml": "make", "release.yml": "test"} {
+		steps := jobsOf(t, workflow)[name].Steps
+		if len(steps) == 0 {
+			t.Fatalf("%s has no job %s", workflow, name)
+		}
+
+		must.Equal(t, "the last step in "+workflow, want, steps[len(steps)-1])
+	}
+}
+
+func TestAReleaseIsTestedWithTheGoThatBuildsIt(t *testing.T) {
+	const chosen = "${{ needs.go.outputs.toolchain }}"
+	jobs := jobsOf(t, "release.yml")
+	must.Contain(t, jobs["go"].script(), ".ci/release-go")
+
+	must.Equal(t, "the Go that tests", chosen, jobs["test"].Env["RELEASE_GO"])
+	must.Contain(t, jobs["test"].script(), `GOTOOLCHAIN="$RELEASE_GO" .ci/run`)
+
+	must.Equal(t, "the Go that builds", chosen, jobs["release"].Env["RELEASE_GO"])
+	must.Contain(t, jobs["release"].script(), `RELEASE_GO="$RELEASE_GO" .ci/release`)
+	must.Equal(t, "what the release waits for", []any{"go", "test"}, jobs["release"].Needs)
+
+	want := slices.DeleteFunc(matrixOf(t, "test.yml", "job"), func(name string) bool { return name == "lint" })
+	must.Equal(t, "the jobs before a release", want, matrixOf(t, "release.yml", "job"))
+}
+
+// script joins the commands of all steps.
+func (j job) script() string {
+	var commands []string
+	for _, step := range j.Steps {
+		commands = append(commands, step.Run)
+	}
+	return strings.Join(commands, "\n")
+}
+
+func jobsOf(t *testing.T, workflow string) map[string]job {
+	t.Helper()
+
+	var parsed struct{ Jobs map[string]job }
+	text := readFile(t, root, ".github/workflows", workflow)
+	must.Succeed(t, yaml.Unmarshal([]byte(text), &parsed))
+	return parsed.Jobs
+}
+
+// filesMatching returns at least one name, from the root.
+func filesMatching(t *testing.T, pattern string) []string {
+	t.Helper()
+
+	names, err := fs.Glob(os.DirFS(root), pattern)
+	must.Succeed(t, err)
+
+	if len(names) == 0 {
+		t.Fatalf("no file matches %s", pattern)
+	}
+	return names
+}
+
+func readFile(t *testing.T, elements ...string) string {
+	t.Helper()
+
+	text, err := os.ReadFile(path.Join(elements...))
+	must.Succeed(t, err)
+	return string(text)
+}
