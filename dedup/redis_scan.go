@@ -2,6 +2,7 @@ package dedup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -73,7 +74,7 @@ func (b *redisBackend) readPage(ctx context.Context, server *redis.Client, keys 
 		}
 
 		text, err := value.Result()
-		if err == redis.Nil || isForeign(err) { // redis.Nil: the key has gone since the scan
+		if errors.Is(err, redis.Nil) || isForeign(err) { // redis.Nil: the key has gone since the scan
 			continue
 		}
 		if err != nil {

@@ -21,9 +21,9 @@ func TestIdleTimeBringsNoRequestsCloser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, rate := range []float64{0.1, 1.9, 100} {
 			for _, claimTime := range []time.Duration{0, 5 * time.Millisecond} {
-				for tenths := range time.Duration(40) {
+				for tenths := range 40 {
 					p := newPacer(rate)
-					idle := p.interval * tenths / 10
+					idle := p.interval * time.Duration(tenths) / 10
 					pacedRequest(t, p, claimTime)
 					pacedRequest(t, p, claimTime)
 					time.Sleep(idle)

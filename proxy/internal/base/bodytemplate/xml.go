@@ -3,6 +3,7 @@ package bodytemplate
 import (
 	"bytes"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -51,9 +52,9 @@ func checkXML(d *draft) (values []string, err error) {
 		end := d.start + int(decoder.InputOffset())
 
 		switch {
-		case err == io.EOF && checker.hasRoot:
+		case errors.Is(err, io.EOF) && checker.hasRoot:
 			return checker.values, nil
-		case err == io.EOF:
+		case errors.Is(err, io.EOF):
 			return nil, d.errorAt(end, "no element", oneRoot)
 		case err != nil: // its text can quote the template
 			return nil, d.errorAt(end, "malformed XML",

@@ -35,7 +35,7 @@ func MarkError(err error, originals ...Text) error {
 func OfError(err error) Text { return Restore(err.Error(), originalsOf(err)...) }
 
 func originalsOf(err error) (originals []Text) {
-	switch err := err.(type) {
+	switch err := err.(type) { //nolint:errorlint // visits every wrapped error, where errors.As stops at the first
 	case *markedError:
 		return slices.Concat(err.originals, originalsOf(err.error))
 	case *database.Error:

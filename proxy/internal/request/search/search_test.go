@@ -55,7 +55,7 @@ func TestAMadeUpMessageResemblesItsModel(t *testing.T) {
 
 func TestEverySearchableMessageFitsAMemo(t *testing.T) {
 	s := newSearch(t, "/{type}?q={id}", "[{id}]")
-	draw := rand.New(rand.NewPCG(uint64(testseed.Get(t)), 0))
+	draw := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	value := func() string {
 		return strings.Repeat("a", draw.IntN(150)) + []string{"", "1", ":", " ", "\n", "é"}[draw.IntN(6)]
 	}
