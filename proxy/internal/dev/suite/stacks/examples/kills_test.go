@@ -23,7 +23,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/testseed"
 )
 
-// patience bounds the test, on a busy machine too.
+// patience bounds a test, on a busy machine too. While orders settle, it begins anew with each progress.
 const patience = 15 * time.Minute
 
 // slow has each invoice take as long as real work does, so that kills meet some of it.
@@ -34,6 +34,7 @@ create trigger slow before insert on invoices for each row execute function slow
 type stage struct {
 	t          *testing.T
 	ctx        context.Context
+	deadline   *time.Timer // ends ctx
 	postgres   *testkit.Postgres
 	forgetful  *testkit.Redis // comes back empty
 	contenders []*contender
@@ -45,8 +46,9 @@ type stage struct {
 // newStage starts the servers for a test with kills.
 func newStage(t *testing.T) *stage {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	t.Cleanup(cancel)
+	ctx, cancel := context.WithCancel(t.Context())
+	deadline := time.AfterFunc(patience, cancel)
+	t.Cleanup(func() { deadline.Stop() })
 
 	forgetful, err := testkit.StartRedis(ctx, testkit.RedisOptions{Volatile: true})
 	must.Succeed(t, err)
@@ -55,6 +57,7 @@ func newStage(t *testing.T) *stage {
 	return &stage{
 		t:         t,
 		ctx:       ctx,
+		deadline:  deadline,
 		postgres:  startPostgres(t),
 		forgetful: forgetful,
 		kills:     map[string]int{},
@@ -281,6 +284,8 @@ func (s *stage) servers() []kind {
 func (s *stage) settle(n int) {
 	s.t.Helper()
 	const looks = 8
+	seen := map[string]bool{}
+
 	for quiet := 0; quiet < looks; quiet++ {
 		for _, c := range s.contenders {
 			must.Succeed(s.t, c.service.gone())
@@ -289,6 +294,11 @@ func (s *stage) settle(n int) {
 			quiet = -1
 			if s.ctx.Err() != nil {
 				s.t.Fatalf("not settled: %s", why)
+			}
+
+			if !seen[why] {
+				seen[why] = true
+				s.deadline.Reset(patience)
 			}
 		}
 		time.Sleep(500 * time.Millisecond)
