@@ -194,7 +194,7 @@ func (r *Resolver) noteFailure(ctx context.Context, terms Terms, err error) {
 // report passes the result of a search on to the log, the page and the metric.
 func (r *Resolver) report(ctx context.Context, err error) {
 	switch {
-	case ctx.Err() != nil, errors.Is(err, errLags), isPostponed(err): // says nothing yet
+	case ctx.Err() != nil, errors.Is(err, errLags), errors.Is(err, errAnswerChanged), isPostponed(err): // says nothing yet
 	case err != nil:
 		r.opts.State.Down(withRemedy(err))
 		r.opts.NoteChange()

@@ -269,6 +269,40 @@ func TestTheTestsOfASearchGiveWayToABacklogButStillFindAFault(t *testing.T) {
 	})
 }
 
+// As when the service restarts behind a proxy. The fault begins and ends at every possible step of the search.
+func TestAShortFaultDoesNotMisleadASlowSearch(t *testing.T) {
+	const steps = 5
+
+	faults := map[string]func(query string) *world.Reply{
+		"undone": func(query string) *world.Reply { return &world.Reply{Body: "<li>" + query + "</li>"} },
+		"done":   func(string) *world.Reply { return &world.Reply{Status: http.StatusNotFound} },
+	}
+
+	for id, fault := range faults {
+		for first := 1; first <= steps; first++ {
+			for last := first; last <= steps; last++ {
+				runSearch(t, fmt.Sprint(id, ", steps ", first, " to ", last), func(w *world.World, app *searchApp) {
+					app.startWithWitness(slices.Concat(searchingByID, []string{"FORWARD_RATE=0.5"})...)
+					w.Publish(id)
+					w.AwaitRequest(id, 1)
+
+					step := 0
+					app.set(searchFaults{replace: func(query string) *world.Reply {
+						step++
+						if step < first || step > last {
+							return nil
+						}
+						return fault(query)
+					}})
+					time.Sleep(2 * time.Minute)
+
+					app.wantExact(id)
+				})
+			}
+		}
+	}
+}
+
 func TestASearchObeysRetryAfter(t *testing.T) {
 	for _, status := range []int{http.StatusTooManyRequests, http.StatusForbidden} {
 		runSearch(t, fmt.Sprint(status), func(w *world.World, app *searchApp) {
