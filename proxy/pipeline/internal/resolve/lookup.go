@@ -25,5 +25,6 @@ func (l Lookup) Resolve(ctx, _ context.Context, question delivery.Question) (for
 	return finding, err
 }
 
-// Provisional is false: with "never done", the service promises that no earlier request is still running.
-func (Lookup) Provisional() bool { return false }
+// Provisional is usually false: with "never done", the service promises that no earlier request is still running.
+// A lookup of the request's own item promises nothing, so the doubt must outlast its answer and an operator's redrive.
+func (l Lookup) Provisional() bool { return l.ReadsOwnItem }

@@ -35,6 +35,8 @@ func TestFindingTheItemOfADeleteOrPatchSettlesNothing(t *testing.T) {
 			time.Sleep(time.Minute)
 
 			w.Want("requests", len(requests), 2)
+			w.Want("the flag of the first request", (<-requests).Header.Get("Delivery-Outcome-Unknown"), "")
+			w.Want("the flag after the redrive", (<-requests).Header.Get("Delivery-Outcome-Unknown"), "true")
 			w.WantFinished()
 		})
 	}
