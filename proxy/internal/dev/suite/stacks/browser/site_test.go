@@ -94,6 +94,9 @@ func (r siteReader) testSearch(t *testing.T) {
 		{"reprocess", "reprocess message", "3-run/replays.html"},
 		{"oauth", "OAuth", "5-reference/login.html"},
 		{"hosted", "Amazon MQ", "5-reference/rabbitmq.html"},
+		{"legacy", "timeout duplicate legacy", "2-adopt/unchanged-application.html"},
+		{"ttl", "deduplication window", "5-reference/stores.html"},
+		{"dlq", "replay dead letter queue", "3-run/dead-letters.html"},
 		{"notice", "messages with an empty body were skipped as duplicates", "5-reference/message-ids.html"},
 	} {
 		r.waitUntil(t, dialog+`.querySelector("input")`)
