@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"rabbitonce/proxy"
+	"rabbitonce/proxy/command"
 )
 
 func TestCommands(t *testing.T) {
@@ -18,23 +19,23 @@ func TestCommands(t *testing.T) {
 		code           int
 		stdout, stderr string
 	}{
-		"version":              {[]string{"version"}, proxy.ExitOK, "rabbitonce dev\n", ""},
-		"help":                 {[]string{"--help"}, proxy.ExitOK, "usage: rabbitonce", ""},
-		"version as a flag":    {[]string{"--version"}, proxy.ExitOK, "rabbitonce dev\n", ""},
-		"help as a command":    {[]string{"help"}, proxy.ExitOK, "usage: rabbitonce", ""},
-		"flag of no command":   {[]string{"--frobnicate"}, proxy.ExitUsage, "", "usage: rabbitonce"},
-		"unknown":              {[]string{"consume"}, proxy.ExitUsage, "", "usage: rabbitonce"},
-		"help for one":         {[]string{"help", "run"}, proxy.ExitOK, "SIGTERM", ""},
-		"own help":             {[]string{"healthcheck", "-h"}, proxy.ExitOK, "usage: rabbitonce healthcheck", ""},
-		"unknown flag":         {[]string{"version", "--loud"}, proxy.ExitUsage, "", "usage: rabbitonce version"},
-		"too many":             {[]string{"run", "now"}, proxy.ExitUsage, "", "usage: rabbitonce"},
-		"not configured":       {nil, proxy.ExitUsage, "", "QUEUES: is required"},
-		"run, not configured":  {[]string{"run"}, proxy.ExitUsage, "", "RABBITMQ_URL: is required"},
-		"check, its help":      {[]string{"check", "--help"}, proxy.ExitOK, "Exit code 0 if nothing failed", ""},
-		"inspect, no ID":       {[]string{"inspect"}, proxy.ExitUsage, "", "usage: rabbitonce inspect QUEUE [ID]"},
-		"inspect, no settings": {[]string{"inspect", "orders", "one"}, proxy.ExitUsage, "", "QUEUES: is required"},
-		"forget, no settings":  {[]string{"forget", "orders", "one", "--done"}, proxy.ExitUsage, "", "REDIS_URL: is required"},
-		"healthcheck, nothing": {[]string{"healthcheck"}, proxy.ExitFailed, "", "healthcheck"},
+		"version":              {[]string{"version"}, command.ExitOK, "rabbitonce dev\n", ""},
+		"help":                 {[]string{"--help"}, command.ExitOK, "usage: rabbitonce", ""},
+		"version as a flag":    {[]string{"--version"}, command.ExitOK, "rabbitonce dev\n", ""},
+		"help as a command":    {[]string{"help"}, command.ExitOK, "usage: rabbitonce", ""},
+		"flag of no command":   {[]string{"--frobnicate"}, command.ExitUsage, "", "usage: rabbitonce"},
+		"unknown":              {[]string{"consume"}, command.ExitUsage, "", "usage: rabbitonce"},
+		"help for one":         {[]string{"help", "run"}, command.ExitOK, "SIGTERM", ""},
+		"own help":             {[]string{"healthcheck", "-h"}, command.ExitOK, "usage: rabbitonce healthcheck", ""},
+		"unknown flag":         {[]string{"version", "--loud"}, command.ExitUsage, "", "usage: rabbitonce version"},
+		"too many":             {[]string{"run", "now"}, command.ExitUsage, "", "usage: rabbitonce"},
+		"not configured":       {nil, command.ExitUsage, "", "QUEUES: is required"},
+		"run, not configured":  {[]string{"run"}, command.ExitUsage, "", "RABBITMQ_URL: is required"},
+		"check, its help":      {[]string{"check", "--help"}, command.ExitOK, "Exit code 0 if nothing failed", ""},
+		"inspect, no ID":       {[]string{"inspect"}, command.ExitUsage, "", "usage: rabbitonce inspect QUEUE [ID]"},
+		"inspect, no settings": {[]string{"inspect", "orders", "one"}, command.ExitUsage, "", "QUEUES: is required"},
+		"forget, no settings":  {[]string{"forget", "orders", "one", "--done"}, command.ExitUsage, "", "REDIS_URL: is required"},
+		"healthcheck, nothing": {[]string{"healthcheck"}, command.ExitFailed, "", "healthcheck"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
