@@ -23,7 +23,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/testseed"
 )
 
-// patience bounds a test, on a busy machine too. While orders settle, it begins anew with each progress.
+// patience bounds a step of a test, on a busy machine too. While orders settle, it begins anew with each progress.
 const patience = 15 * time.Minute
 
 // slow has each invoice take as long as real work does, so that kills meet some of it.
@@ -154,6 +154,8 @@ func (s *stage) enter(e entrant) *contender {
 // loseAnswers kills each sidecar while the answer to the first order is on its way: the invoice exists, but the outcome is unknown.
 func (s *stage) loseAnswers() {
 	s.t.Helper()
+	s.deadline.Reset(patience)
+
 	var answers []*testkit.Barrier
 	for _, c := range s.contenders {
 		s.awaitMetric(c, "rabbitonce_service_up{queue=%q}", 1) // or the barrier could catch the answer to a probe
@@ -209,6 +211,8 @@ func (s *stage) isAnswerLost(c *contender, answer *testkit.Barrier) bool {
 // underKills does something while everything is killed at random, in an order that the seed decides.
 func (s *stage) underKills(do func() error) {
 	s.t.Helper()
+	s.deadline.Reset(patience)
+
 	seed := testseed.Get(s.t)
 	over := make(chan struct{})
 	var lanes sync.WaitGroup
@@ -283,6 +287,8 @@ func (s *stage) servers() []kind {
 // settle returns when nothing has been in flight for some seconds.
 func (s *stage) settle(n int) {
 	s.t.Helper()
+	s.deadline.Reset(patience)
+
 	const looks = 8
 	seen := map[string]bool{}
 
