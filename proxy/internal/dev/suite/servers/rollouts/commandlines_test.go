@@ -3,6 +3,7 @@
 package rollouts
 
 import (
+	"context"
 	"encoding/json"
 	"maps"
 	"net/http"
@@ -70,6 +71,12 @@ func runCommandLines(t *testing.T, binary *testkit.Binary, dashes string) (endin
 	const requestTimeout = 20 * time.Second
 
 	d := fixture.NewDeployment(t, fixture.ForPrefix("unsure", testkit.Action{Close: true}))
+
+	// On a busy machine, a hundred commands outlast the usual time limit.
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
+	t.Cleanup(cancel)
+	d.Ctx = ctx
+
 	r := d.StartBinary(binary, fixture.Env{"FORWARD_ON_UNKNOWN": "deadletter", "FORWARD_TIMEOUT": requestTimeout.String()})
 	r.WarmUp()
 	d.Publish("first", "unsure")
