@@ -158,8 +158,10 @@ macos: ## compile the program and the demo for macOS (MACOS="arm64 amd64")
 			go build -pgo=off -gcflags='all=-N -l -dwarf=false' . $(DEV)/cmd/demo $(DEV)/cmd/servers || exit; \
 	done
 
-long: $(GOTESTSUM) ## run the tests that need only Go, with those that compute for long (TEST=regexp)
-	@$(GO_TEST) -tags long $(CHOSEN) $(SUITE)/virtual/simulation ./...
+# make test runs all other packages. make lint fails if one with a long test is missing here.
+long: $(GOTESTSUM) ## run the packages that need only Go, but compute for long (TEST=regexp)
+	@$(GO_TEST) -tags long $(CHOSEN) $(SUITE)/virtual/simulation $(SUITE)/virtual/scripted ./dedup/advice \
+		./proxy/internal/tools/console ./proxy/internal/tools/deadletters ./proxy/internal/tools/retrynow
 
 simulate: ## simulate random schedules of messages, faults and policies (SCHEDULES=100000, RACE=1, TEST=regexp)
 	go test $(if $(RACE),-race) -count=1 -timeout 5h -tags long -run '$(or $(TEST),Simulation)' $(SUITE)/virtual/simulation -simulation.schedules=$(SCHEDULES)
