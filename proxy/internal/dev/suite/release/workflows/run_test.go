@@ -36,6 +36,20 @@ func TestANamedJobStreamsItsOutput(t *testing.T) {
 	must.Equal(t, "the logs are removed", true, errors.Is(err, fs.ErrNotExist))
 }
 
+// The first job of one kind waits for the last, which only the runner of the other kind can begin.
+func TestARunnerThatIsDoneTakesOverTheOtherJobs(t *testing.T) {
+	for first, last := range map[string]string{"servers": "faults", "lint": "release"} {
+		p := newProject(t)
+		p.add("Makefile", "job-%:\n\t@mkdir ran-$*\n") // fails if a job runs twice
+		p.add("Makefile", "job-"+first+":\n\t@for i in $$(seq 120); do [ -e ran-"+last+" ] || sleep 1; done; [ -e ran-"+last+" ]\n")
+
+		output, err := commandIn(t, p.folder, ".ci/run").CombinedOutput()
+		if err != nil {
+			t.Errorf("while %s waits for %s: %v\n%s", first, last, err, output)
+		}
+	}
+}
+
 func TestAFailedJobKeepsItsLogs(t *testing.T) {
 	p := newProject(t)
 	p.add("Makefile", "job-bad:\n\t@echo the cause >&2; echo refused >$$RABBITONCE_TEST_LOGS/broker.log; false\n")
