@@ -273,7 +273,8 @@ func (s *pageTest) traffic(t *testing.T) (orders uint64) {
 func TestPageBrake(t *testing.T) {
 	t.Parallel()
 	refuse := func(testkit.Received) testkit.Action { return testkit.Action{Status: 404} }
-	s := newPageTest(t, refuse, []string{"invoices"}, nil)
+	noDeadLetters := map[string]string{"RETRY_MAX_ATTEMPTS": "1000"} // however long the browser takes
+	s := newPageTest(t, refuse, []string{"invoices"}, noDeadLetters)
 	s.until(t, `"state": "consuming"`)
 	for i := range 8 {
 		s.publish(t, "invoices", order(fmt.Sprint(i), "work"))
