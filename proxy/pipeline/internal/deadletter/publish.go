@@ -15,6 +15,7 @@ import (
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/base/ownitem"
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/pipeline/internal/message"
@@ -116,6 +117,7 @@ func (p *Publisher) publishWithRetries(
 		}
 	}
 
+	refused.noteRequeue()
 	return message.Requeue()
 }
 
@@ -148,8 +150,7 @@ func (p *Publisher) publishOnce(drainCtx context.Context, m *message.Message, de
 		return err
 	}
 
-	checksRedrives := p.Cfg.Forward.OnUnknown == forward.UnknownTable || p.Cfg.Forward.Searches()
-	dead.OutcomesKnown = checksRedrives && !mayHaveUnknownOutcome(m, dead)
+	dead.OutcomesKnown = p.checksRedrives() && !mayHaveUnknownOutcome(m, dead)
 	msg, leftOut := Compose(p.Cfg.Name, m.Delivery, dead, frameSize)
 	if err := p.Broker.Publish(ctx, broker.DeadLetterQueue(p.Cfg.DeadLetterQueue), msg); err != nil {
 		return err
@@ -160,6 +161,12 @@ func (p *Publisher) publishOnce(drainCtx context.Context, m *message.Message, de
 			"id", m.LogID(), "left_out", len(leftOut))
 	}
 	return nil
+}
+
+// checksRedrives reports whether the queue's resolver is provisional, and so is asked about a redriven message.
+func (p *Publisher) checksRedrives() bool {
+	cfg := &p.Cfg.Forward
+	return cfg.OnUnknown == forward.UnknownTable || cfg.Searches() || ownitem.IsLookedUp(cfg, p.Cfg.Dedup.IDFrom.String())
 }
 
 func (p *Publisher) inRejectMode() bool {

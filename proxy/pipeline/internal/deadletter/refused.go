@@ -156,6 +156,13 @@ func (r *refusedMessage) extendDeadRecord(deadID string) {
 	_ = r.publisher.Store.KeepDead(ctx, r.message.Key, deadID, r.publisher.Cfg.Dedup.Retention)
 }
 
+// noteRequeue lets the refusal leave the queue's status if another replica gets the message, as after a broker's restart.
+func (r *refusedMessage) noteRequeue() {
+	if r.counted {
+		r.publisher.refusals.expectBackIn(0, r.publisher.State.Up)
+	}
+}
+
 // endWait removes the message from the pool and from the count of held messages.
 func (r *refusedMessage) endWait() {
 	if r.waiter != nil {
@@ -166,8 +173,8 @@ func (r *refusedMessage) endWait() {
 	}
 }
 
-// refusalTracker notices when this process has no refused message left, because those in wait queues have all returned
-// to other replicas. No successful publish would then clear the refusal from the queue's status.
+// refusalTracker notices when this process has no refused message left, because those that it has moved or requeued
+// have all gone to other replicas. No successful publish would then clear the refusal from the queue's status.
 type refusalTracker struct {
 	mu         sync.Mutex
 	held       int       // refused messages in this process
@@ -182,8 +189,8 @@ func (t *refusalTracker) addHeld(delta int) {
 	t.held += delta
 }
 
-// expectBackIn notes that a refused message has moved to a wait queue with this TTL. When all moved messages are
-// overdue and this process holds none, onNoneLeft is called.
+// expectBackIn notes that a refused message has moved to a wait queue with this TTL, which is 0 for a requeue. When all
+// moved messages are overdue and this process holds none, onNoneLeft is called.
 func (t *refusalTracker) expectBackIn(ttl time.Duration, onNoneLeft func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

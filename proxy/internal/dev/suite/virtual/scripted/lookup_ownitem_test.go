@@ -41,3 +41,31 @@ func TestFindingTheItemOfADeleteOrPatchSettlesNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestARedrivenPatchThatWasOnlyRejectedIsNotInDoubt(t *testing.T) {
+	world.RunCase(t, http.MethodPatch, world.Options{}, func(_ *testing.T, w *world.World) {
+		requests := make(chan world.Request, 10)
+		w.HandleMethod(http.MethodPatch, func(r world.Request) world.Reply {
+			requests <- r
+			if r.Earlier == 0 {
+				return world.Reply{Status: http.StatusUnprocessableEntity}
+			}
+			return world.Reply{}
+		})
+		w.ScriptLookup("a", world.Reply{Status: http.StatusInternalServerError}) // would hold the message
+
+		w.Start("first", "FORWARD_METHOD=PATCH", "FORWARD_ON_UNKNOWN=lookup",
+			"FORWARD_URL="+world.LookupURL, "FORWARD_LOOKUP_URL="+world.LookupURL)
+		w.Publish("a")
+		time.Sleep(time.Minute)
+		w.WantFinished("a rejected")
+		<-requests
+
+		_, err := w.Redrive(redrive.Options{})
+		w.Want("error", err, nil)
+		time.Sleep(time.Minute)
+
+		w.WantFinished()
+		w.Want("the flag after the redrive", (<-requests).Header.Get("Delivery-Outcome-Unknown"), "")
+	})
+}

@@ -65,6 +65,43 @@ func TestARefusedDeadLetterLeavesBeforeTheConsumerTimeoutAndIsNotReportedForEver
 	})
 }
 
+func TestARefusedDeadLetterThatAnotherReplicaPublishesIsNotReportedForEver(t *testing.T) {
+	runWithRefusedDeadLetters(t, func(w *world.World, makeRoom func()) {
+		w.Publish("a")
+		first := w.Start("first")
+		w.Until(4 * time.Second)
+		first.WantMetric("rabbitonce_dead_letter_publishing_up", 0)
+
+		first.SetPaused(true) // requeues the message, as a lost connection does
+		w.Until(10 * time.Second)
+		makeRoom()
+		w.Start("second")
+		w.Until(15 * time.Second)
+		w.WantQueue(world.DeadLetterQueue, 1, 0)
+
+		first.SetPaused(false)
+		w.Until(time.Minute)
+		first.WantMetric("rabbitonce_dead_letter_publishing_up", 1)
+	})
+}
+
+func TestARefusedDeadLetterThatComesBackIsStillReported(t *testing.T) {
+	runWithRefusedDeadLetters(t, func(w *world.World, _ func()) {
+		w.Publish("a")
+		r := w.Start("first")
+		w.Until(4 * time.Second)
+
+		r.SetPaused(true)
+		w.Until(10 * time.Second)
+		r.SetPaused(false)
+
+		for range 60 {
+			time.Sleep(time.Second)
+			r.WantMetric("rabbitonce_dead_letter_publishing_up", 0)
+		}
+	})
+}
+
 // refusalCase is a reason for a dead letter.
 type refusalCase struct {
 	id, setting string
