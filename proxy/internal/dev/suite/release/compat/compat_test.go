@@ -19,6 +19,7 @@ var released = []string{
 	"260109143852f2f5342ba628c1c421318daea7b4",
 	"acde830e54e72bfd5b2b5383f1ea9b257597ebf6",
 	"3019844e99bbde7298ce59a547836c1d1eb52159",
+	"4815386195fe42c9a5ddb1ad8b993aca699f7d3d",
 }
 
 func TestReleasedAPIStillCompiles(t *testing.T) {
