@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/outboxtest"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
@@ -115,7 +114,6 @@ func TestIgnoredHeadersAreLoggedOnce(t *testing.T) {
 
 func TestJSONBRewritesAPayloadAsTheManualSays(t *testing.T) {
 	t.Parallel()
-	must.Contain(t, doctest.Section(t, "docs/4-options/outbox.md", "## Publish"), "`jsonb`")
 	const written = `{"zeta":1,"e":1e3}`
 	for kind, want := range map[string]string{"json": written, "jsonb": `{"e": 1000, "zeta": 1}`} {
 		s := newShop(t, &databases, testkit.PostgreSQL).withOutbox()

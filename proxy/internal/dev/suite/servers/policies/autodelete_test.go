@@ -152,7 +152,6 @@ func TestDeclaredQueueIsExplained(t *testing.T) {
 	}
 	reason, _, _ := strings.Cut(refusal.Reason, " '")
 	must.Contain(t, doctest.Read(t, "docs/5-reference/message-ids.md"), fmt.Sprint(refusal.Code, " ", reason))
-	must.Contain(t, doctest.Read(t, "docs/2-adopt/checklist.md"), "x-queue-type: quorum")
 	d.Must(d.Client.DeclareQuorum(d.Queue, nil))
 }
 

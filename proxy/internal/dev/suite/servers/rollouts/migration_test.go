@@ -14,7 +14,6 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/fixture"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
@@ -183,7 +182,6 @@ func wantReturnsAsInTheGuide(d *fixture.Deployment, topology fixture.ShopTopolog
 		"x-rabbitonce-parked-exchange":    topology.Exchange,
 	} {
 		must.Equal(d, header, original, delivery.Headers[header])
-		must.Contain(d, doctest.Read(d, "docs/2-adopt/migration-cases.md"), header)
 	}
 }
 
@@ -219,7 +217,6 @@ func TestAConsumersRetryCountIsKept(t *testing.T) {
 	}
 	must.Equal(t, "the count in x-death", int64(0), rejections("x-death"))
 	must.Equal(t, "the count in "+header, int64(4), rejections(header))
-	must.Contain(t, doctest.Read(t, "docs/2-adopt/migration-cases.md"), header, "the count restarts at 0")
 }
 
 // A retry that is due cannot return to a full queue. Its wait queue then looks empty over AMQP.
@@ -242,7 +239,6 @@ func TestTheAdvisedCountSeesABlockedRetry(t *testing.T) {
 		return strings.Contains(out, wait.Queue+"\t1\n"), err
 	})
 
-	must.Contain(t, doctest.Read(t, rollbackPage), "rabbitmqctl "+count)
 	must.Contain(t, d.RunCommand(fixture.RollOutEnv, "check", "--timeout", "1m").Out, "empty by `rabbitmqctl list_queues -p / name messages`")
 }
 

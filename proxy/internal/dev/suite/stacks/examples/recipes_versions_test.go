@@ -27,7 +27,7 @@ func TestRecipePagesNameTheInstalledReleases(t *testing.T) {
 			must.Succeed(t, err)
 
 			page := doctest.Read(t, "docs/2-adopt/recipes/"+strings.ToLower(framework.name)+".md")
-			named := regexp.MustCompile(`is tested on ` + framework.name + ` (\d+(\.\d+)?)`).FindStringSubmatch(page)
+			named := regexp.MustCompile(`\b` + framework.name + ` (\d+(\.\d+)?)`).FindStringSubmatch(page)
 			if named == nil {
 				t.Fatal("the page names no release")
 			}

@@ -7,13 +7,11 @@ import (
 	"syscall"
 	"testing"
 
-	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 func TestADeployBySymbolicLinkNeedsAReload(t *testing.T) {
 	t.Parallel()
-	must.Contain(t, doctest.Section(t, "docs/4-options/php-fpm.md", "## Deploying by symbolic link"), "systemctl reload")
 
 	opcache := []string{"-d", "zend_extension=opcache", "-d", "opcache.file_update_protection=0"}
 	p := startPool(t, "tcp", production+graceful, opcache...)

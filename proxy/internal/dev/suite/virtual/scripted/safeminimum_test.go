@@ -52,8 +52,8 @@ func TestTheSafeMinimumRepeatsSavedWorkOnlyAfterTheStatusesThatTheManualNames(t 
 		envoy   = "upstream connect error or disconnect/reset before headers. reset reason: connection failure"
 	)
 
-	sentence := regexp.MustCompile(`These statuses are still retried: [^.]*`).FindString(doctest.Read(t, safeMinimumPage))
-	withoutHeader, _, _ := strings.Cut(sentence, "Retry-After")
+	_, table, _ := strings.Cut(doctest.Section(t, safeMinimumPage, "### Statuses that are still retried"), "\n|")
+	withoutHeader, _, _ := strings.Cut(table, "Retry-After")
 	retryAfter := http.Header{"Retry-After": {"1"}}
 
 	// The brake would spread hundreds of failures in a row over hours.
@@ -64,7 +64,7 @@ func TestTheSafeMinimumRepeatsSavedWorkOnlyAfterTheStatusesThatTheManualNames(t 
 		sent, repeated string
 	}{
 		"a bare status":  {world.Reply{}, "200-599", withoutHeader},
-		"Retry-After":    {world.Reply{Header: retryAfter}, "200-599", sentence},
+		"Retry-After":    {world.Reply{Header: retryAfter}, "200-599", table},
 		"nginx's page":   {world.Reply{Body: nginx}, "499-599", ""},
 		"HAProxy's page": {world.Reply{Body: haproxy}, "499-504", ""},
 		"Varnish's page": {world.Reply{Body: varnish, Header: retryAfter}, "499-504", ""},
