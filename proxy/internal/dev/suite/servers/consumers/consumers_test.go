@@ -67,21 +67,17 @@ func TestReplicasAndCommandsAreNoOtherConsumers(t *testing.T) {
 
 	witness := startConsuming(d)
 	changing := startConsuming(d)
-	replace := func(end func(*fixture.Replica)) {
-		next := startConsuming(d)
-		end(changing)
-		changing = next
-	}
 
-	// The kill comes last, because the row that it leaves would explain any one consumer for a while.
+	// This outlasts the delay of the warning. TestKilledReplicasThatTheBrokerStillCountsAreNoOtherConsumers adds kills, in virtual time.
 	for range 8 {
-		replace((*fixture.Replica).Terminate)
+		next := startConsuming(d)
+		changing.Terminate()
+		changing = next
+
 		d.Check(nil)
 		d.WantCommand(nil, 0, "consuming", "replicas")
 		time.Sleep(30 * time.Second)
 	}
-	replace((*fixture.Replica).MustKill)
-	time.Sleep(4 * time.Minute)
 
 	if strings.Contains(witness.Logs.Text(), otherConsumerFound) {
 		t.Error("a replica or a command was reported")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -74,6 +75,7 @@ func TestRegularCountsShareOneConnectionEvery30Seconds(t *testing.T) {
 	logins.wantAsInTheManual(t)
 }
 
+// Its twin in virtual time also waits for the warning that must not come.
 func TestAReplacedConsumerIsNoOtherConsumer(t *testing.T) {
 	d := deploy(t, "quorum", allActive)
 	d.Service.Behave(fixture.ForPrefix("slow", testkit.Action{Hang: true}))
@@ -82,18 +84,12 @@ func TestAReplacedConsumerIsNoOtherConsumer(t *testing.T) {
 
 	r := startConsuming(d, fixture.Env{"FORWARD_TIMEOUT": "10m"})
 	d.WaitConsumers(d.Queue, 2)
-	time.Sleep(4 * time.Minute)
 
-	var state struct {
-		Queues []struct {
-			Backlog struct {
-				Others *int `json:"other_consumers"`
-			}
-		}
-	}
-	d.Must(r.Status(d.Ctx, &state))
-	if others := *state.Queues[0].Backlog.Others; others != 0 {
-		t.Errorf("%d other consumers are reported", others)
-	}
+	d.UntilEvery(time.Second, "the replica's row explains both consumers", func() (bool, error) {
+		listing := d.RunCommand(nil, "replicas")
+		return strings.Contains(listing.Out, "consuming") && !strings.Contains(listing.Out+listing.Notes, "other consumer(s)"), nil
+	})
+
+	d.WaitConsumers(d.Queue, 2)
 	r.MustKill()
 }
