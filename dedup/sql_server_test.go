@@ -29,6 +29,7 @@ type databases struct {
 func startDatabases() (*databases, error) {
 	const starter = "rabbitonce/proxy/internal/dev/cmd/databases"
 	d := &databases{program: exec.Command("go", "run", starter)}
+	d.program.Env = append(d.program.Environ(), "CGO_ENABLED=0") // as make compiles it, also beside the race detector
 	d.program.Stderr = os.Stderr
 	input, inErr := d.program.StdinPipe()
 	output, outErr := d.program.StdoutPipe()

@@ -17,7 +17,7 @@ jobs:
       fail-fast: false
       matrix:
         # Not lint: its tools are pinned for the Go of go.mod.
-        job: [test, virtual, servers, newest-broker, stacks, release, faults]
+        job: [test, race, virtual, servers, newest-broker, stacks, release, faults]
     steps:
       - uses: actions/checkout@v5
         with:

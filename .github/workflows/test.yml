@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [lint, test, virtual, servers, newest-broker, stacks, release, faults]
+        job: [lint, test, race, virtual, servers, newest-broker, stacks, release, faults]
     steps:
       - uses: actions/checkout@v5
         with:

@@ -20,6 +20,9 @@ const (
 // withoutProfile keeps test builds quick: with default.pgo, every library is compiled once more.
 const withoutProfile = "-pgo=off"
 
+// withoutCgo is how releases are built, and everything else that does not use the race detector.
+const withoutCgo = "CGO_ENABLED=0"
+
 // Binary is the program, built from this module.
 type Binary struct {
 	Path string
@@ -30,16 +33,18 @@ type Binary struct {
 // Build compiles the program into a folder of its own. Build it once a test process: the compiler's cache makes the
 // next one cheap, but the linker still runs. args are more arguments for go build.
 func Build(ctx context.Context, race bool, args ...string) (*Binary, error) {
+	cgo := withoutCgo
 	if race {
+		cgo = "CGO_ENABLED=1"
 		args = append([]string{"-race"}, args...)
 	}
-	return build(ctx, nil, append([]string{withoutProfile, "-ldflags=-w"}, args...)...)
+	return build(ctx, []string{cgo}, append([]string{withoutProfile, "-ldflags=-w"}, args...)...)
 }
 
 // buildRelease compiles the program as make build does. args are more arguments for go build.
 func buildRelease(ctx context.Context, args ...string) (*Binary, error) {
 	args = append([]string{"-trimpath", "-ldflags", "-s -w"}, args...)
-	return build(ctx, []string{"CGO_ENABLED=0"}, args...)
+	return build(ctx, []string{withoutCgo}, args...)
 }
 
 func build(ctx context.Context, env []string, args ...string) (*Binary, error) {

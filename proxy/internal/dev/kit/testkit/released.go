@@ -31,5 +31,5 @@ func BuildCommit(ctx context.Context, commit string) (*Binary, error) {
 	}
 
 	// With -trimpath, the compiler's cache serves the next call, although its folder is another.
-	return buildIn(ctx, source, []string{"CGO_ENABLED=0"}, "-trimpath", "-ldflags=-w", withoutProfile)
+	return buildIn(ctx, source, []string{withoutCgo}, "-trimpath", "-ldflags=-w", withoutProfile)
 }

@@ -17,6 +17,9 @@ import (
 // clockVariable names the file that says by how many seconds the clock of a process is wrong: 8 bytes.
 const clockVariable = "FAULTS_CLOCK"
 
+// clockJump names the fault.
+const clockJump = "clock jumped"
+
 // buildJumping builds the program with a wall clock that jumps on demand. The monotonic clock is unaffected, as when the system
 // time is set. Tools that fake the time hook the C library, which Go bypasses.
 func buildJumping(ctx context.Context) (*testkit.Binary, error) {

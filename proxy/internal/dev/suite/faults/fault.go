@@ -54,7 +54,7 @@ func processKinds() []kind {
 		{name: "stopped, longer than the lease", part: check.PartProcess, hit: func(_ *stage, r *replica, draw *rand.Rand) error {
 			return r.stop(between(draw, lease+shortly, 2*lease))
 		}},
-		{name: "clock jumped", part: check.PartProcess, first: true, hit: clockJumped},
+		{name: clockJump, part: check.PartProcess, first: true, hit: clockJumped},
 	}
 }
 

@@ -23,6 +23,8 @@ type mix struct {
 	search     bool // in place of the lookup, except for long work
 	login      bool // with sessions that expire and are revoked
 
+	steadyClock bool // no replica's clock jumps
+
 	batch         int // FORWARD_BATCH of the queues that allow it
 	deliveryLimit int // of a policy on all queues; 0: no policy
 }
@@ -112,6 +114,9 @@ func (m mix) lanes() []lane {
 	for i, l := range all {
 		if m.autoDelete && !l.each {
 			all[i].kinds = slices.DeleteFunc(l.kinds, func(k kind) bool { return k.part == check.PartBroker && k.name != "memory alarm" })
+		}
+		if m.steadyClock {
+			all[i].kinds = slices.DeleteFunc(all[i].kinds, func(k kind) bool { return k.name == clockJump })
 		}
 	}
 	if m.listings {

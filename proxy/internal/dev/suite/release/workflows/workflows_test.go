@@ -16,13 +16,17 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
-func TestEveryTestIsInAJob(t *testing.T) {
+// allTargets returns the weekly run's targets and the jobs of CI.
+func allTargets(t *testing.T) []string {
 	targets := matrixOf(t, "weekly.yml", "target")
 	for _, job := range matrixOf(t, "test.yml", "job") {
 		targets = append(targets, "job-"+job)
 	}
+	return targets
+}
 
-	commands := commandsOf(testProgram, dryRun(t, targets...))
+func TestEveryTestIsInAJob(t *testing.T) {
+	commands := commandsOf(testProgram, dryRun(t, allTargets(t)...))
 	for _, problem := range testsLeftOut(t, commands, sourceFiles(t)) {
 		t.Error(problem)
 	}
