@@ -44,7 +44,7 @@ func TestG8RedriveRoundTrip(t *testing.T) {
 	d.Must(d.Client.DeclareExchange(exchange, "topic"))
 	d.Must(d.Client.Bind(d.Queue, "orders.#", exchange))
 	d.Must(d.Client.Bind(cc, cc, exchange))
-	d.Start(takeover) // an early redrive waits for the deadline too
+	d.Start(takeover, d.WithoutBrake("every message is to be rejected")) // an early redrive waits for the deadline too
 	letters := map[string]amqp.Delivery{}
 	var putBack []amqp.Publishing
 	for _, m := range oddMessages(cc) {
