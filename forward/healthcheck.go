@@ -66,7 +66,7 @@ func (c *Client) checkHealth(ctx context.Context) (healthAnswer, error) {
 	if !answer.deniesAccess() {
 		return answer, nil
 	}
-	return answer, fmt.Errorf("%v; %w", c.healthError(ctx, answer), c.sessions.user.Problem())
+	return answer, fmt.Errorf("%v; %w", c.healthError(ctx, answer), c.sessions.source.Problem())
 }
 
 // checkHealthWith sends one health check, and tells the login what has become of the session in these headers.
@@ -79,7 +79,7 @@ func (c *Client) checkHealthWith(ctx context.Context, headers *queueHeaders) hea
 	// More logins would only add to the load. An older session may have ended, and meet the limit for strangers.
 	isSpared := answer.isRateLimited() && headers.session.IsRecent()
 	if answer.passed || answer.judgesSession() && !isSpared {
-		c.sessions.user.NoteHealth(headers.session, c.sessions.healthOf(answer))
+		c.sessions.source.NoteHealth(headers.session, c.sessions.healthOf(answer))
 	}
 	return answer
 }

@@ -84,6 +84,11 @@ func TestConditions(t *testing.T) {
 			"wrong-binding", consumed,
 			[]string{"match no message", "shop/orders*"},
 		},
+		"refused renewal": {
+			func(s snapshot) { s.RefusedLogin = "status 401 (invalid_client)" },
+			"login-refused", consumed,
+			[]string{"login is refused", "invalid_client", "FORWARD_LOGIN_PASSWORD_FILE"},
+		},
 		"failing replies": {
 			func(s snapshot) { s.FailedReplies = "5 as refused" },
 			"replies", consumed,

@@ -58,6 +58,10 @@ func (q *Queue) Status() status.Queue {
 		s.LostConsumer = q.source.Lost.Problem()
 	}
 
+	if login := q.cfg.Forward.Login; login != nil {
+		s.RefusedLogin = answer.ErrText(login.Refusal())
+	}
+
 	s.QueuesDown = q.loop.Guard.QueuesDown()
 	s.Bindings = q.bindings.status()
 	s.WrongBindings = q.loop.Guard.BindingMistakes()

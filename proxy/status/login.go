@@ -15,3 +15,18 @@ func loginFails(s *Snapshot) *Notice {
 			"and other settings need a restart. After a repair in the service, `rabbitonce retry-now QUEUE` logs in at once.",
 	})
 }
+
+// loginIsRefused returns a notice if a renewal was refused, and the queue has not had to wait for that yet.
+func loginIsRefused(s *Snapshot) *Notice {
+	if s.RefusedLogin == "" || !s.Service.Up {
+		return nil
+	}
+
+	return &Notice{
+		What:      "the login is refused: the queue will wait when its session ends",
+		Meanwhile: "Messages are sent with the previous session while that lasts.",
+		Advice: "Correct what the error names. The next message tries a changed FORWARD_LOGIN_PASSWORD_FILE, " +
+			"and other settings need a restart. After a repair in the service, `rabbitonce retry-now QUEUE` lets the next message log in.",
+		Said: s.RefusedLogin,
+	}
+}

@@ -107,6 +107,7 @@ var conditions = slices.Concat(holds, []Condition{
 	{"broker-alarm", SeveritySlowed, alarmHoldsRetries, "runbooks/RabbitonceWaitQueuesNotPublished.md"},
 	{"brake", SeveritySlowed, brakeOn, "runbooks/RabbitonceBrakeOn.md"},
 	{"memory", SeveritySlowed, memoryShort, "5-reference/sizing.md#large-messages"},
+	{"login-refused", SeverityWarning, loginIsRefused, "5-reference/login.md#when-the-login-fails"},
 	{"bindings", SeverityWarning, bindingFails, "runbooks/RabbitonceBindingFails.md"},
 	{"wrong-binding", SeverityWarning, bindingIsWrong, "5-reference/rabbitmq.md#bindings"},
 	{"replies", SeverityWarning, repliesFail, "runbooks/RabbitonceRepliesFail.md"},

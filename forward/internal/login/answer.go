@@ -68,7 +68,7 @@ func (r *Request) readSession(response *http.Response, body []byte, needs Needs,
 		return nil, &Error{Problem: status + ", but no cookie", Advice: checkAccount, kind: refused}
 	case max(len(session.Token), len(session.Cookies)) > maxSession, !headerText.MatchString(session.Token):
 		return nil, &Error{Problem: status + ", but the session exceeds 16 KiB or is not printable ASCII", Advice: checkAnswer, kind: refused}
-	case hasCome(session.endAt):
+	case hasCome(session.endAt, time.Now()):
 		return nil, &Error{Problem: status + ", but expires_in was over when the answer arrived", Advice: checkServer, kind: unclear}
 	}
 	return session, nil
@@ -119,7 +119,7 @@ func cookiesOf(response *http.Response) string {
 		prefix := cookie.Name + "="
 		pairs = slices.DeleteFunc(pairs, func(earlier string) bool { return strings.HasPrefix(earlier, prefix) })
 
-		expired := cookie.MaxAge == 0 && hasCome(cookie.Expires) // Max-Age takes precedence (RFC 6265, 5.3)
+		expired := cookie.MaxAge == 0 && hasCome(cookie.Expires, time.Now()) // Max-Age takes precedence (RFC 6265, 5.3)
 		switch {
 		case cookie.MaxAge < 0, expired:
 		case cookie.Quoted:

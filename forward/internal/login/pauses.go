@@ -10,6 +10,7 @@ type failureKind uint8
 
 const (
 	refused   failureKind = iota // the service may count it towards a lockout
+	useless                      // it gave cookies that never worked, as a login form does for a wrong password
 	unclear                      // the service may have checked the password
 	unreached                    // no password was checked
 )
@@ -31,8 +32,8 @@ func IsOutage(status int) bool {
 }
 
 const (
-	// suspicionPause is the least time between two logins for failing work.
-	suspicionPause = 5 * time.Minute
+	// forcedRenewalPause is the least time between two logins for failing work.
+	forcedRenewalPause = 5 * time.Minute
 	// soundAge is how long a session must last for its end to count as ordinary.
 	soundAge = 5 * time.Minute
 	// maxDoublings keeps a doubled pause from overflowing.
@@ -52,9 +53,9 @@ func (p *pauses) afterFailure(kind failureKind) time.Duration {
 		return 2 * time.Second
 
 	case unclear:
-		pause := 5 * time.Second << min(p.unclear, maxDoublings)
+		pause := doubled(5*time.Second, p.unclear, 5*time.Minute)
 		p.unclear++
-		return min(pause, 5*time.Minute)
+		return pause
 
 	default: // four tries in the first half hour, since many services lock an account at the fifth
 		steps := []time.Duration{30 * time.Second, 5 * time.Minute, 15 * time.Minute}
@@ -76,5 +77,10 @@ func (p *pauses) afterEnd(age time.Duration) time.Duration {
 	if earlier == 0 {
 		return 0
 	}
-	return min(time.Second<<min(earlier-1, maxDoublings), time.Minute)
+	return doubled(time.Second, earlier-1, time.Minute)
+}
+
+// doubled doubles a pause so many times, up to a limit.
+func doubled(pause time.Duration, times int, limit time.Duration) time.Duration {
+	return min(pause<<min(times, maxDoublings), limit)
 }

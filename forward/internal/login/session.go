@@ -26,13 +26,20 @@ type Session struct {
 	began time.Time
 	endAt time.Time // when its use ends; zero for never
 
-	// The keeper's mutex guards the rest.
-	renewAt time.Time // zero for never
-	proven  bool      // the service has accepted it
-	failed  bool      // a health check has failed with it
-	suspect bool      // requests wait for a login that is replacing it
-	blamed  *Error    // set if its login counts as refused, because the session has never worked
+	// The cache's mutex guards the rest.
+	renewAt       time.Time // zero for never
+	awaitsRenewal bool      // requests wait for the login that renews it
+	verdict       verdict
 }
+
+// verdict is what the service has made of a session. It only moves forward.
+type verdict uint8
+
+const (
+	untested verdict = iota
+	accepted
+	failed // a health check has failed with it, so it is replaced even if it works again
+)
 
 // MadeUp returns a session that no service has issued.
 func MadeUp() *Session { return &Session{Token: "none", Cookies: "none=none"} }
@@ -44,6 +51,9 @@ func (s *Session) Fill(value string) string {
 
 // IsRecent reports whether the session is too young for an ordinary end.
 func (s *Session) IsRecent() bool { return time.Since(s.began) <= soundAge }
+
+// hasFailed is false for a nil session.
+func (s *Session) hasFailed() bool { return s != nil && s.verdict == failed }
 
 // setLifetime schedules the renewal after 75% of a lifetime, and the end after 90%.
 func (s *Session) setLifetime(lifetime time.Duration) {
@@ -58,6 +68,3 @@ func (s *Session) renewWithin(delay time.Duration) {
 		s.renewAt = at
 	}
 }
-
-// hasCome reports whether a time is set, and is not in the future.
-func hasCome(at time.Time) bool { return !at.IsZero() && !time.Now().Before(at) }

@@ -301,6 +301,7 @@ func TestARefusedRenewalWarnsWhileTheSessionLasts(t *testing.T) {
 		w.Until(301 * time.Second)
 		app.publishEach(16*time.Second, "a", "b")
 		app.w.WantText("the page", renderedPage(r), warning)
+		r.WantMetric(`rabbitonce_notice{name="login-refused"}`, 1)
 
 		app.set(shopHabits{})
 		app.publishEach(time.Second, "c")
