@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net"
 	"net/url"
@@ -110,10 +111,21 @@ func (t *target) dialTLS(ctx context.Context) (*conn, error) {
 	})
 	if err := conn.HandshakeContext(ctx); err != nil {
 		_ = socket.Close()
-		return nil, fmt.Errorf("handshake with %s: %w", socket.RemoteAddr(), offer.Explain(err))
+		return nil, fmt.Errorf("handshake with %s: %w", socket.RemoteAddr(), t.explainAuthority(offer.Explain(err)))
 	}
 
 	return newConn(offer.Watch(conn), socket), nil
+}
+
+// explainAuthority adds the remedy to the error for a certificate that FORWARD_TLS_CA_FILE does not cover.
+func (t *target) explainAuthority(err error) error {
+	_, isUnknown := errors.AsType[x509.UnknownAuthorityError](err)
+	if !isUnknown || t.caFile == "" {
+		return err
+	}
+
+	return fmt.Errorf("%w: FORWARD_TLS_CA_FILE replaces the system's authorities for %s: "+
+		"append that server's authority to the file, or the system's bundle if it is a public one", err, t.variable)
 }
 
 // readCAFile reads FORWARD_TLS_CA_FILE. Without a file it returns nil, which selects the system's certificates.

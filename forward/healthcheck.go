@@ -59,9 +59,9 @@ func (c *Client) checkHealth(ctx context.Context) (healthAnswer, error) {
 		return answer, nil
 	}
 
-	headers, err = c.currentHeaders(ctx, login.ForWork)
-	if err == nil {
-		answer = c.checkHealthWith(ctx, headers)
+	next, err := c.currentHeaders(ctx, login.ForWork)
+	if err == nil && next != headers {
+		answer = c.checkHealthWith(ctx, next)
 	}
 	if !answer.deniesAccess() {
 		return answer, nil
@@ -72,14 +72,8 @@ func (c *Client) checkHealth(ctx context.Context) (healthAnswer, error) {
 // checkHealthWith sends one health check, and tells the login what has become of the session in these headers.
 func (c *Client) checkHealthWith(ctx context.Context, headers *queueHeaders) healthAnswer {
 	answer := c.sendHealth(ctx, headers)
-	if c.sessions == nil {
-		return answer
-	}
-
-	// More logins would only add to the load. An older session may have ended, and meet the limit for strangers.
-	isSpared := answer.isRateLimited() && headers.session.IsRecent()
-	if answer.passed || answer.judgesSession() && !isSpared {
-		c.sessions.source.NoteHealth(headers.session, c.sessions.healthOf(answer))
+	if c.sessions != nil {
+		c.sessions.noteHealth(headers.session, answer)
 	}
 	return answer
 }

@@ -52,3 +52,11 @@ func TestALoginOnTheSameServerPresentsTheCertificate(t *testing.T) {
 	wantErrorText(t, err, "FORWARD_TLS_CERT_FILE")
 	wantErrorText(t, err, "logins pause for 2s")
 }
+
+func TestALoginAtAnotherAuthorityNamesTheCAFile(t *testing.T) {
+	identity := serveTLS(t, nil, new(tokenApp).serve)
+	cfg := withLogin(Config{URL: identity.URL, CAFile: identity.CertFile}, identity.URL)
+
+	err := newClient(t, cfg).Probe(t.Context())
+	wantErrorText(t, err, "FORWARD_TLS_CA_FILE replaces the system's authorities for FORWARD_LOGIN_URL: append")
+}

@@ -97,6 +97,11 @@ func TestTheSessionIsReadFromTheLoginsAnswer(t *testing.T) {
 		{"204 OK\nX-Auth: h\n\n", `FORWARD_LOGIN_ANSWER=json:{"access_token":"{header:X-Auth}"}`, "X-Token:[h]"},
 		{tokenAnswer, "FORWARD_BODY=form:a={login-token}&b={request-header:X-Token}", "body(a=t%2B1&b=t%2B1)"},
 		{form, cookies, `Cookie:[b="2"; a=3]`},
+		{
+			"200 OK\nSet-Cookie: auth[id]=7\nSet-Cookie: express:sess = e30= ; Path=/\nSet-Cookie: u={\"a\":1, \"b\":\"é\"}\n" +
+				"Set-Cookie: flag\nSet-Cookie: gone[0]=1\nSet-Cookie: gone[0]=; max-age=0\n\n",
+			cookies, `Cookie:[auth[id]=7; express:sess=e30=; u={"a":1, "b":"é"}]`,
+		},
 
 		{form, "", "status 302, but no access_token"},
 		{tokenAnswer, cookies, "no cookie"},
@@ -104,6 +109,14 @@ func TestTheSessionIsReadFromTheLoginsAnswer(t *testing.T) {
 		{ok + `{"access_token":"` + strings.Repeat("hunter2", 3000) + `"}`, "", "exceeds 16 KiB"},
 		{ok + `{"e":"hunter2"}`, "FORWARD_LOGIN_ANSWER=jq:error(.e)", "lacks what FORWARD_LOGIN_ANSWER reads"},
 		{"400 Bad\n\n" + `{"error":"invalid_scope","error_description":"hunter2"}`, "", "status 400 (invalid_scope)"},
+		{"403 No\n\n" + `{"error": "access_denied"}`, "", "status 403 (access_denied)"},
+		{"400 Bad\n\n" + `{"errorCode":"INVALID_CLIENT_ID"}`, "", "status 400 (INVALID_CLIENT_ID)"},
+		{"400 Bad\n\n" + `{"error":"invalid_resource","text":"AADSTS500011: hunter2"}`, "", "status 400 (invalid_resource, AADSTS500011)"},
+		{"400 Bad\n\n" + `{"error":"hunter2"}`, "", "status 400; "},
+		{"400 Bad\n\n" + `{"error":"open_sesame"}`, "FORWARD_LOGIN_PASSWORD=sesame", "status 400; "},
+		{"308 Moved\nLocation: https://id.example.com/token/?code=hunter2\n\n", "", "redirects to https://id.example.com/token/; "},
+		{"429 Slow\nRetry-After: 90\n\n", "", "pause for 1m30s; the server of FORWARD_LOGIN_URL limits logins"},
+		{ok + `{"errors":[{"message":"hunter2"}]}`, "", "while its database is down. If so, the command retry-now ends the pause"},
 		{"hunter2\n\n", "", "no complete answer"},
 	} {
 		server := &wiretap{loginAnswer: c.answer}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,58 +19,97 @@ const (
 )
 
 var (
-	// oauthCode matches the errors of RFC 6749, 5.2. Nothing else of a login's answer is ever shown.
-	oauthCode = regexp.MustCompile(`"(invalid_(?:client|grant|scope|request)|unauthorized_client|unsupported_grant_type)"`)
+	// errorCodes match a field that names the error by a word, and the errors of RFC 6749, 5.2 in any field. Other text of
+	// a login's answer is never shown, because it may hold a secret that no setting names.
+	errorCodes = []*regexp.Regexp{
+		regexp.MustCompile(`(?i)"error(?:_?code)?"\s*:\s*"([a-z]{1,20}(?:_[a-z]{1,20}){0,5})"`),
+		regexp.MustCompile(`"(invalid_(?:client|grant|scope|request)|unauthorized_client|unsupported_grant_type)"`),
+	}
+	// entraCode matches the number by which Microsoft Entra tells the causes of one error code apart.
+	entraCode = regexp.MustCompile(`\bAADSTS\d{4,10}\b`)
 	// headerText matches what a header can carry unchanged.
 	headerText = regexp.MustCompile(`^[ -~]*$`)
 )
 
+// answer is the complete answer to a login.
+type answer struct {
+	status int
+	header http.Header
+	body   []byte
+}
+
+// describe returns the status, and the error's codes unless they repeat the password.
+func (a answer) describe(password string) string {
+	var codes []string
+	for _, pattern := range errorCodes {
+		if match := pattern.FindSubmatch(a.body); match != nil {
+			codes = append(codes, string(match[1]))
+			break
+		}
+	}
+	if code := entraCode.Find(a.body); code != nil {
+		codes = append(codes, string(code))
+	}
+
+	shown := strings.Join(codes, ", ")
+	if shown == "" || password != "" && strings.Contains(shown, password) {
+		return fmt.Sprintf("status %d", a.status)
+	}
+	return fmt.Sprintf("status %d (%s)", a.status, shown)
+}
+
 // statusError describes an answer with an error status.
-func statusError(status int, body []byte) *Error {
-	failure := &Error{Problem: describeStatus(status, body), Advice: checkServer, kind: kindOf(status)}
-	if failure.kind == refused {
+func (r *Request) statusError(a answer, password string) *Error {
+	failure := &Error{Problem: r.Redact(a.describe(password)), Advice: checkServer, kind: kindOf(a.status)}
+
+	switch {
+	case failure.kind == refused:
 		failure.Advice = checkAccount
+	case a.status == http.StatusTooManyRequests:
+		failure.Advice = checkLimit
+		failure.retryAfter = r.RetryAfter(a.header, time.Now())
 	}
 	return failure
 }
 
-func describeStatus(status int, body []byte) string {
-	if code := oauthCode.FindSubmatch(body); code != nil {
-		return fmt.Sprintf("status %d (%s)", status, code[1])
-	}
-	return fmt.Sprintf("status %d", status)
-}
-
 // readSession returns the session in a 2xx or a redirect.
-func (r *Request) readSession(response *http.Response, body []byte, needs Needs, began time.Time) (*Session, *Error) {
-	fields, err := r.readFields(response.Header, body) // the error may quote the answer
+func (r *Request) readSession(a answer, password string, needs Needs, began time.Time) (*Session, *Error) {
+	fields, err := r.readFields(a.header, a.body) // the error may quote the answer
 
 	session := &Session{began: began}
 	if needs.Token {
 		session.Token = textOf(fields["access_token"])
 	}
 	if needs.Cookies {
-		session.Cookies = cookiesOf(response)
+		session.Cookies = cookiesOf(a.header)
 	}
 	if lifetime := lifetimeOf(fields["expires_in"]); lifetime > 0 {
 		session.setLifetime(lifetime)
 	}
 
-	status := describeStatus(response.StatusCode, body)
+	var failure *Error
 
 	switch {
 	case err != nil && r.Answer != nil:
-		return nil, &Error{Problem: status + ", but the answer lacks what FORWARD_LOGIN_ANSWER reads", Advice: checkAnswer, kind: refused}
+		failure = &Error{Problem: "the answer lacks what FORWARD_LOGIN_ANSWER reads", Advice: checkService + setAnswer, kind: refused}
 	case needs.Token && session.Token == "":
-		return nil, &Error{Problem: status + ", but no access_token", Advice: checkAnswer, kind: refused}
+		failure = &Error{Problem: "no access_token", Advice: checkService + setAnswer, kind: refused}
 	case needs.Cookies && session.Cookies == "":
-		return nil, &Error{Problem: status + ", but no cookie", Advice: checkAccount, kind: refused}
+		failure = &Error{Problem: "no cookie", Advice: checkService + checkAccount, kind: refused}
 	case max(len(session.Token), len(session.Cookies)) > maxSession, !headerText.MatchString(session.Token):
-		return nil, &Error{Problem: status + ", but the session exceeds 16 KiB or is not printable ASCII", Advice: checkAnswer, kind: refused}
+		failure = &Error{Problem: "the session exceeds 16 KiB or is not printable ASCII", Advice: setAnswer, kind: refused}
 	case hasCome(session.endAt, time.Now()):
-		return nil, &Error{Problem: status + ", but expires_in was over when the answer arrived", Advice: checkServer, kind: unclear}
+		failure = &Error{Problem: "expires_in was over when the answer arrived", Advice: checkServer, kind: unclear}
+	default:
+		return session, nil
 	}
-	return session, nil
+
+	failure.Problem = r.Redact(a.describe(password)) + ", but " + failure.Problem
+	if target := r.RedactLocation(a.header.Get("Location")); a.status/100 == 3 && target != "" {
+		failure.Problem += "; it redirects to " + target
+		failure.Advice = checkRedirect
+	}
+	return nil, failure
 }
 
 // readFields returns the JSON object that FORWARD_LOGIN_ANSWER yields, or else that of the answer.
@@ -109,24 +147,4 @@ func lifetimeOf(expiresIn any) time.Duration {
 		return time.Duration(seconds * float64(time.Second))
 	}
 	return 0
-}
-
-// cookiesOf returns the Cookie header that follows an answer. A login often sets a cookie twice, or deletes one.
-func cookiesOf(response *http.Response) string {
-	var pairs []string
-
-	for _, cookie := range response.Cookies() {
-		prefix := cookie.Name + "="
-		pairs = slices.DeleteFunc(pairs, func(earlier string) bool { return strings.HasPrefix(earlier, prefix) })
-
-		expired := cookie.MaxAge == 0 && hasCome(cookie.Expires, time.Now()) // Max-Age takes precedence (RFC 6265, 5.3)
-		switch {
-		case cookie.MaxAge < 0, expired:
-		case cookie.Quoted:
-			pairs = append(pairs, prefix+`"`+cookie.Value+`"`)
-		default:
-			pairs = append(pairs, prefix+cookie.Value)
-		}
-	}
-	return strings.Join(pairs, "; ")
 }

@@ -123,7 +123,7 @@ func (c *Cache) finish(name string, session *Session, failure *Error) {
 
 // failLocked begins the pause after a login that failed at the given time.
 func (c *Cache) failLocked(name string, failure *Error, at time.Time) {
-	pause := c.pauses.afterFailure(failure.kind)
+	pause := max(c.pauses.afterFailure(failure.kind), failure.retryAfter)
 	c.pausedUntil = at.Add(pause)
 
 	failure.Problem = fmt.Sprintf("the login at %s failed: %s; logins pause for %v", name, failure.Problem, pause)

@@ -1,11 +1,14 @@
 package login
 
+import "time"
+
 // Error says why there is no session that the service accepts. Its texts contain no secret.
 type Error struct {
 	Problem string
 	Advice  string
 
-	kind failureKind
+	kind       failureKind
+	retryAfter time.Duration // of a 429
 }
 
 func (e *Error) Error() string { return e.Problem + "; " + e.Advice }
@@ -20,7 +23,12 @@ const (
 	checkAccount = "correct FORWARD_LOGIN_PASSWORD, FORWARD_LOGIN_BODY or FORWARD_LOGIN_URL, and check that the account is not locked"
 	checkServer  = "check the server of FORWARD_LOGIN_URL, and read its log"
 	checkAddress = "start the server of FORWARD_LOGIN_URL, or correct that URL or the FORWARD_TLS_* settings"
-	checkAnswer  = "if FORWARD_LOGIN_PASSWORD and FORWARD_LOGIN_URL are right, " +
+	checkLimit   = "the server of FORWARD_LOGIN_URL limits logins: raise that limit, or give each replica its own user"
+	checkService = "read the service's log, because it may answer so while its database is down. " +
+		"If so, the command retry-now ends the pause after the repair. Otherwise, "
+	checkRedirect = "a login follows no redirect: if the login has moved there, correct FORWARD_LOGIN_URL. " +
+		"If that is the login form, correct FORWARD_LOGIN_PASSWORD or FORWARD_LOGIN_BODY"
+	setAnswer = "if FORWARD_LOGIN_PASSWORD and FORWARD_LOGIN_URL are right, " +
 		`set FORWARD_LOGIN_ANSWER so that it gives {"access_token": TEXT}`
 	checkRights = "check how FORWARD_HEADERS sends the session, and that the user may read FORWARD_HEALTH_PATH. " +
 		"If a login ends the user's other sessions, give each replica its own user. " +

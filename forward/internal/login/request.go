@@ -32,6 +32,11 @@ type Request struct {
 	Body      Template          // makes the login a POST; may be nil
 	Answer    Template          // nil for the answer of OAuth2
 
+	// These read an answer as the queue's other requests do.
+	Redact         func(text string) string
+	RedactLocation func(location string) string
+	RetryAfter     func(header http.Header, now time.Time) time.Duration
+
 	BasicUser    string // if set, it is sent with the password as HTTP Basic
 	Password     string // as it was at the start
 	PasswordFile string // may be empty
@@ -62,13 +67,15 @@ func (r *Request) send(ctx context.Context, password string, needs Needs) (*Sess
 	defer response.Body.Close()
 
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
-	if response.StatusCode >= http.StatusBadRequest { // a refusal counts even if its body breaks off
-		return nil, statusError(response.StatusCode, body)
+	received := answer{status: response.StatusCode, header: response.Header, body: body}
+
+	if received.status >= http.StatusBadRequest { // a refusal counts even if its body breaks off
+		return nil, r.statusError(received, password)
 	}
 	if err != nil {
 		return nil, unanswered(ctx, err)
 	}
-	return r.readSession(response, body, needs, began)
+	return r.readSession(received, password, needs, began)
 }
 
 // unanswered describes a login that was sent, and got no complete answer. The transport's errors quote no answer.

@@ -27,10 +27,20 @@ func TestCheckProvesALogin(t *testing.T) {
 		settings []string
 		remedy   string
 	}{
-		"a wrong password":         {shopHabits{password: "other"}, nil, "correct FORWARD_LOGIN_PASSWORD"},
-		"the same in a form":       {shopHabits{password: "other", loginForm: true}, withCookies, "correct FORWARD_LOGIN_PASSWORD"},
-		"another kind of answer":   {answering("/login", world.Reply{Body: `{"token":"t"}`}), nil, "set FORWARD_LOGIN_ANSWER"},
-		"a public health path":     {answering("/me", world.Reply{}), nil, "to a path that needs the login"},
+		"a wrong password":       {shopHabits{password: "other"}, nil, "correct FORWARD_LOGIN_PASSWORD"},
+		"the same in a form":     {shopHabits{password: "other", loginForm: true}, withCookies, "correct FORWARD_LOGIN_PASSWORD"},
+		"another kind of answer": {answering("/login", world.Reply{Body: `{"token":"t"}`}), nil, "set FORWARD_LOGIN_ANSWER"},
+		"a public health path":   {answering("/me", world.Reply{}), nil, "to a path that needs the login"},
+		"credentials in the URL": {
+			answering("/me", world.Reply{}),
+			[]string{withCookies[0], "FORWARD_URL=http://bot:hunter2@" + world.ServiceAddress + "/messages"},
+			"the credentials of FORWARD_URL in place of a session, remove them",
+		},
+		"credentials in a header": {
+			answering("/me", world.Reply{}),
+			[]string{withCookies[0] + "\nAuthorization: Basic Ym90Omh1bnRlcjI="},
+			"the credentials of FORWARD_HEADERS in place of a session, remove them",
+		},
 		"a user who may only read": {answering("/messages", world.Reply{Status: 403}), nil, "scopes in FORWARD_LOGIN_BODY"},
 	} {
 		settings := slices.Concat(c.settings, []string{"QUEUES=orders,refunds,invoices"})

@@ -155,6 +155,7 @@ func TestThePauseAfterALoginDependsOnItsFailure(t *testing.T) {
 	}{
 		"500":            {answering("/login", world.Reply{Status: 500}), []int{5, 10, 20, 40, 80, 160, 300, 300}},
 		"429":            {answering("/login", world.Reply{Status: 429}), []int{5, 10, 20}},
+		"Retry-After":    {answering("/login", world.Reply{Status: 429, Header: http.Header{"Retry-After": {"30"}}}), []int{30, 30, 30, 40}},
 		"hangs up":       {answering("/login", world.Reply{Drop: true}), []int{5, 10, 20}},
 		"times out":      {answering("/login", world.Reply{Hang: true}), []int{10 + 5, 10 + 10, 10 + 20}},
 		"503":            {answering("/login", world.Reply{Status: 503}), []int{2, 2, 2, 2}},
@@ -234,7 +235,7 @@ func TestAnOperatorCanEndThePauseOfALogin(t *testing.T) {
 }
 
 func TestOnlyTheServicesOwnFailureRenewsASession(t *testing.T) {
-	for status, renews := range map[int]bool{404: true, 429: false, 500: true, 502: false, 503: false, 504: false} {
+	for status, renews := range map[int]bool{404: true, 429: false, 500: false, 502: false, 503: false, 504: false} {
 		runShop(t, fmt.Sprint(status), nil, func(_ *testing.T, w *world.World, app *shop) {
 			app.start("FORWARD_TIMEOUT=5s")
 			app.set(answering("/me", world.Reply{Status: status}))
@@ -244,6 +245,24 @@ func TestOnlyTheServicesOwnFailureRenewsASession(t *testing.T) {
 
 			app.set(shopHabits{})
 			time.Sleep(5 * time.Second)
+			app.wantExact("undone")
+		})
+	}
+}
+
+func TestAServerErrorCostsOneLoginInFiveMinutes(t *testing.T) {
+	broken := answering("/me", world.Reply{Status: http.StatusInternalServerError})
+
+	for name, before := range map[string]shopHabits{"from the start": broken, "later": {}} {
+		runShop(t, name, nil, func(_ *testing.T, _ *world.World, app *shop) {
+			app.set(before)
+			app.start()
+			app.set(broken)
+			app.publishEach(11*time.Minute, "undone")
+			app.wantLoginPauses(300, 300)
+
+			app.set(shopHabits{})
+			time.Sleep(time.Minute)
 			app.wantExact("undone")
 		})
 	}
