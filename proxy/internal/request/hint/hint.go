@@ -15,9 +15,11 @@ import (
 )
 
 // Conflict explains the status 409.
-const Conflict = "409 has two meanings. If the work is still in progress, change nothing: the message is retried. " +
+const Conflict = "409 has three meanings. If the work is still in progress, change nothing: the message is retried. " +
 	"If it goes on, an idempotency library may have kept the key of failed work: see " +
 	manual.Address + "docs/4-options/idempotency-libraries.md. " +
+	"If the service refuses the message, as for an address that another contact has, set FORWARD_STATUS_REJECT=400,409,422: " +
+	"it then becomes a dead letter at once. " +
 	"Only if your service answers 409 solely for finished work, add 409 to your successes and to no other list, " +
 	"as in FORWARD_STATUS_DONE=204,409 or FORWARD_STATUS_DONE=200-299,409: otherwise that loses messages"
 
@@ -104,7 +106,9 @@ func (s Setup) forStatus(result forward.Result) string {
 	case http.StatusMisdirectedRequest:
 		return "the server does not serve this host name: check FORWARD_URL, or set Host in FORWARD_HEADERS"
 	case http.StatusConflict:
-		return Conflict
+		if result.Outcome != forward.Reject { // otherwise the settings have chosen its meaning
+			return Conflict
+		}
 	case http.StatusUnsupportedMediaType:
 		return "the service does not accept this content type: " +
 			"add a line such as Content-Type: application/json to FORWARD_HEADERS " +

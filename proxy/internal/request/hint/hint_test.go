@@ -34,6 +34,8 @@ func TestAHintLeavesOutWhatIsRuledOut(t *testing.T) {
 		"401 at the start":       {fresh, answer(401, ""), "requires credentials", "error page"},
 		"401 after successes":    {worked, answer(401, ""), "error page", "requires credentials"},
 		"Django's CSRF page":     {fresh, answer(403, "CSRF verification failed."), "CSRF", "credentials"},
+		"a deferred 409":         {fresh, answer(409, ""), "FORWARD_STATUS_REJECT=400,409,422", "rejects"},
+		"a rejected 409":         {worked, forward.Result{Outcome: forward.Reject, Status: 409}, "rejects these messages", "meanings"},
 		"a framework's 404":      {fresh, answer(404, "Cannot POST /orders"), "FORWARD_URL", "Traefik"},
 		"502 with a health path": {probed, answer(502, ""), "proxy's timeout", "FORWARD_HEALTH_PATH"},
 		"200 with a health path": {probed, answer(200, ""), "FORWARD_STATUS_DONE", "FORWARD_HEALTH_PATH"},
