@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -142,6 +143,13 @@ func (s *Search) ask(ctx context.Context, terms Terms) (answer []byte, err error
 	return answer, err
 }
 
+// shows reports whether an answer has the message's text. Only the mark may be in capitals, which an ERP's code fields
+// store. IDs that differ in case can be different messages.
 func (s *Search) shows(answer []byte, terms Terms) bool {
+	if mark := terms["mark"]; mark != "" {
+		inAnyCase := regexp.MustCompile("(?i)" + regexp.QuoteMeta(mark))
+		answer = inAnyCase.ReplaceAllLiteral(answer, []byte(mark))
+	}
+
 	return bytes.Contains(answer, []byte(s.client.SearchText(terms)))
 }

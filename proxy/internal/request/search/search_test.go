@@ -53,6 +53,23 @@ func TestAMadeUpMessageResemblesItsModel(t *testing.T) {
 	}
 }
 
+func TestOnlyTheMarkIsFoundInCapitals(t *testing.T) {
+	s := newSearch(t, "/?q={mark}", "ref={mark},[{id}]")
+	terms, err := s.TermsOf(&forward.Request{IdempotencyKey: "order-a", RecordKey: "order-a"})
+	must.Succeed(t, err)
+
+	capitals := strings.ToUpper(terms["mark"])
+	for answer, want := range map[string]bool{
+		"ref=" + terms["mark"] + ",[order-a]":         true,
+		"ref=" + capitals + ",[order-a]":              true,
+		"ref=" + capitals + ",[ORDER-A]":              false,
+		"REF=" + capitals + ",[order-a]":              false,
+		"ref=" + forward.Mark("other") + ",[order-a]": false,
+	} {
+		must.Equal(t, answer, want, s.shows([]byte(answer), terms))
+	}
+}
+
 func TestEverySearchableMessageFitsAMemo(t *testing.T) {
 	s := newSearch(t, "/{type}?q={id}", "[{id}]")
 	draw := rand.New(rand.NewPCG(testseed.Get(t), 0))
