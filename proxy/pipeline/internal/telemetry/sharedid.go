@@ -90,9 +90,9 @@ func (t *Telemetry) warnOfSkippedCall(m *message.Message) {
 			sharedid.Extend(&t.cfg.Dedup, m.ID, "correlation-id"))
 }
 
-// noteSkippedEmptyBody notes a duplicate whose hash has no body to go by. Its data may be in its headers.
+// noteSkippedEmptyBody notes a duplicate whose hash has no data to go by. Its data may be in its headers.
 func (t *Telemetry) noteSkippedEmptyBody(m *message.Message) {
-	wasEmpty := m.Fingerprint == id.FingerprintOf(nil) // a settled message has given up its body
+	wasEmpty := sharedid.HasEmptyBody(m.Fingerprint) // a settled message has given up its body
 	if wasEmpty && !m.SeenBefore && t.cfg.Dedup.Place(m.ID) == id.SourceHash {
 		t.lastEmptyBody.Store(new(time.Now().UTC()))
 	}

@@ -1,6 +1,7 @@
 package scripted
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -34,6 +35,17 @@ func TestAnEmptyBodyThatHashSkipsIsReported(t *testing.T) {
 			deliver(w, eventInHeaders("2"), eventInHeaders("2"), eventInHeaders("3"))
 			w.Want("requests after the remedy", len(w.Requests()), 4)
 			must.Omit(t, statusPageOf(r), headline)
+		})
+	}
+}
+
+func TestABodyWithoutDataCountsAsEmpty(t *testing.T) {
+	for body, isEmpty := range map[string]bool{"{}": true, "[]": true, "null": true, "{}\n": true, "[0]": false} {
+		world.RunCase(t, body, world.Options{}, func(_ *testing.T, w *world.World) {
+			r := w.Start("first", "DEDUP_ID_FROM=hash")
+			deliver(w, withBodyOnly(body), withBodyOnly(body))
+
+			w.Want("a warning", strings.Contains(statusPageOf(r), "with an empty body were skipped"), isEmpty)
 		})
 	}
 }
