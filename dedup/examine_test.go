@@ -1,6 +1,12 @@
 package dedup
 
-import "testing"
+import (
+	"io"
+	"net"
+	"strings"
+	"syscall"
+	"testing"
+)
 
 func TestServerReadsValkey(t *testing.T) {
 	var got Server
@@ -18,4 +24,21 @@ func TestSettingsThatInfoOmitsAreNoRisk(t *testing.T) {
 	server.parseInfo("redis_version:7.4.0\r\nrole:master\r\n")
 
 	wantEqual(t, "risks", 0, len(server.Risks()))
+}
+
+func TestAServerThatLoadsItsDataIsNotTakenForVolatile(t *testing.T) {
+	for loading, risks := range map[string]int{"1": 0, "0": 1} {
+		var server Server
+		server.parseInfo("redis_version:7.0.15\r\nloading:" + loading + "\r\naof_enabled:0\r\n")
+
+		wantEqual(t, "risks with loading:"+loading, risks, len(server.Risks()))
+	}
+}
+
+// A full server writes its error and closes at once, so the client may see only the closed connection.
+func TestAClosedConnectionNamesMaxclients(t *testing.T) {
+	for _, cause := range []error{io.EOF, syscall.ECONNRESET, syscall.EPIPE} {
+		text := withRemedy(&net.OpError{Op: "write", Err: cause}).Error()
+		wantEqual(t, text, true, strings.Contains(text, "maxclients"))
+	}
 }

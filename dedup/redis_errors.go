@@ -74,9 +74,9 @@ func withRemedy(err error) error {
 	if opErr, ok := errors.AsType[*net.OpError](err); ok && opErr.Op == "dial" {
 		return fmt.Errorf("%w (is Redis up, and is REDIS_URL right?)", err)
 	}
-	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
-		return fmt.Errorf("redis closed the connection: %w (if this persists, check whether the port uses TLS "+
-			"and the server accepts REDIS_TLS_CERT_FILE)", err)
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) {
+		return fmt.Errorf("redis closed the connection: %w (if this persists, check whether the server has reached maxclients, "+
+			"whether the port uses TLS, and whether the server accepts REDIS_TLS_CERT_FILE)", err)
 	}
 	if isTimeout(err) {
 		return fmt.Errorf("redis did not answer in time: %w (check its load and the network)", err)

@@ -137,7 +137,7 @@ func (s *Server) parseInfo(info string) {
 	s.MaxMemory = fields.number("maxmemory")
 
 	s.AppendOnly = fields["aof_enabled"] == "1"
-	s.Volatile = fields["aof_enabled"] == "0"
+	s.Volatile = fields["aof_enabled"] == "0" && fields["loading"] != "1" // it is 0 while the append-only file is loaded
 	s.SavingFailed = fields["aof_last_write_status"] == "err" || fields["rdb_last_bgsave_status"] == "err"
 }
 
