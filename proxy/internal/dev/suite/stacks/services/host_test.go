@@ -33,6 +33,10 @@ const (
 	timeLimit = 6 * time.Second // of a request
 )
 
+// advisedKeepAlive is what the manual asks for. It replaces keepAlive for the servers that close an idle connection
+// without a look at what has come in: for those, a stall of 100 ms would make an outcome unknown.
+const advisedKeepAlive = 2 * time.Second
+
 // host is one server of a kind: its programs, the folder that they have for themselves, and the journal of the service.
 type host struct {
 	t       *testing.T

@@ -17,8 +17,7 @@ func startJava(h *host) {
 	server := h.run("java", "java", h.addr,
 		map[string]string{"LISTEN": h.addr, "WORKERS": strconv.Itoa(workers)},
 		"-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-		// It closes an idle connection without a look at what has come in, so a second more than rabbitonce keeps one.
-		fmt.Sprintf("-Dsun.net.httpserver.idleInterval=%d", int(keepAlive.Seconds())+1),
+		fmt.Sprintf("-Dsun.net.httpserver.idleInterval=%d", int(advisedKeepAlive.Seconds())),
 		// How often it looks for idle connections: every ten seconds by default.
 		"-Dsun.net.httpserver.idleTimerScheduleMillis=50", "-Dsun.net.httpserver.clockTick=50",
 		"-cp", h.dir, "Service")

@@ -25,7 +25,7 @@ func startGunicorn(h *host) {
 // startGunicornThreads starts gunicorn with threads, which keep connections.
 func startGunicornThreads(h *host) {
 	server := runGunicorn(h, []string{h.addr}, "--worker-class", "gthread", "--workers", "2", "--threads", strconv.Itoa(workers/2),
-		"--keep-alive", strconv.Itoa(int(keepAlive.Seconds())))
+		"--keep-alive", strconv.Itoa(int(advisedKeepAlive.Seconds())))
 	h.reload = func() error { return h.signal(server, syscall.SIGHUP, gunicornReloaded) }
 }
 
