@@ -146,6 +146,10 @@ func TestTheDryRequestLeadsToWorkingSettings(t *testing.T) {
 		"blind resends":      {tracker{}, form, levelInfo, "FORWARD_STATUS_UNKNOWN=499-599 and FORWARD_ON_UNKNOWN=deadletter"},
 		"a missing field":    {tracker{}, "FORWARD_BODY=form:a={json:/title}", levelFail, "was not sent"},
 		"a public profile":   {tracker{publicProfile: true}, sound, levelWarn, "passes without the login"},
+		"and a cookie":       {tracker{status: 201, publicProfile: true}, "FORWARD_STATUS_DONE=201", levelWarn, "without the login"},
+		"and an API key": {
+			tracker{status: 201, publicProfile: true}, "FORWARD_STATUS_DONE=201 FORWARD_HEADERS=X-Key:s3cret", levelInfo, "without the login",
+		},
 
 		"uncounted work":    {tracker{}, searches, levelFail, "has succeeded, set FORWARD_STATUS_DONE=303 and FORWARD_DONE_TEXT=/ticket/\n"},
 		"a wrong text":      {tracker{location: "/p/7#comment-5"}, sound, levelFail, "has succeeded, set FORWARD_DONE_TEXT='#comment-'"},

@@ -4,12 +4,41 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"regexp"
 	"strings"
 
 	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/request/hint"
 	"rabbitonce/proxy/internal/request/proxyprobe"
 )
+
+var (
+	cookieHeader = regexp.MustCompile(`(?im)^\s*cookie\s*:`)
+	// refreshGrant matches the grant in a form, a query or JSON.
+	refreshGrant = regexp.MustCompile(`grant_type\W+refresh_token`)
+)
+
+// warnOfRefreshToken warns of a login that may work only once. It comes before the probe, which fails after that one time.
+func warnOfRefreshToken(subject findingSubject, login *forward.Login) []finding {
+	if login == nil {
+		return nil
+	}
+
+	request := login.URL
+	if login.Body != nil {
+		body, _ := login.Body.Render(nil, nil, strings.Clone) //nolint:errcheck // the settings' validation reports it
+		request += " " + string(body)
+	}
+	if !refreshGrant.MatchString(request) {
+		return nil
+	}
+
+	return []finding{subject.warn("the login sends a refresh token, and rabbitonce does not keep the new one that an answer may have. "+
+		"If a token works only once, this check uses it up",
+		"unless the provider's refresh tokens stay valid, use grant_type=client_credentials, "+
+			"or a login script ("+manual.Address+"docs/4-options/adapters.md#a-login-script)")}
+}
 
 // describeLogin says what a probe that has passed proves about the login.
 //
@@ -72,6 +101,8 @@ func checkHealthNeedsLogin(ctx context.Context, subject findingSubject, client *
 	case cfg.HealthPath == proxyprobe.HealthByLookup:
 		return []finding{subject.warn(problem, "set FORWARD_FAIL_TEXT to a text that only the service's errors have, or "+remedy)}
 	case cfg.Searches(), cfg.DoneText != "": // both rely on the health path to notice a login page
+		return []finding{subject.warn(problem, remedy)}
+	case cookieHeader.MatchString(cfg.Headers): // unlike an API key, a cookie usually ends
 		return []finding{subject.warn(problem, remedy)}
 	}
 	return []finding{subject.newFinding(levelInfo, problem, remedy)}

@@ -35,7 +35,7 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 	defer client.Close()
 
 	ready := checkReady(ctx, subject, client, cfg)
-	findings := []finding{ready}
+	findings := append(warnOfRefreshToken(subject, cfg.Login), ready)
 	if ready.Level == levelFail {
 		return findings
 	}
@@ -63,6 +63,7 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 	if warning, remedy := client.LookupWarning(); warning != "" {
 		findings = append(findings, subject.warn(warning, remedy))
 	}
+	findings = append(findings, noteLookupOfPut(subject, &queue)...)
 	findings = append(findings, suggest204(subject, client, &queue)...)
 
 	if options.dryRequest || callsApplication(cfg) {
@@ -71,6 +72,7 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 	if options.dryRequest {
 		findings = append(findings, checkHealthNeedsLogin(ctx, subject, client, cfg)...)
 		findings = append(findings, checkNulls(ctx, subject, client, &queue, options.dryBody)...)
+		findings = append(findings, checkSampleIsMissing(ctx, subject, client, &queue, options.dryBody)...)
 		findings = append(findings, checkDryRequest(ctx, subject, client, &queue, options.dryBody, spaced)...)
 	}
 	return findings

@@ -18,10 +18,16 @@ const Problem = "FORWARD_LOOKUP_URL names the item that the request deletes or c
 var login = regexp.MustCompile(`://[^/?]*@`)
 
 // IsLookedUp reports whether a lookup by status has the URL of a DELETE or PATCH. idFrom is DEDUP_ID_FROM.
-// A parameter that only the lookup has, as in ?state=deleted, makes it another question.
+// A PUT or POST may create its item, so only the user knows whether the same holds for those.
 func IsLookedUp(cfg *forward.Config, idFrom string) bool {
 	needsItem := cfg.RequestMethod() == http.MethodDelete || cfg.RequestMethod() == http.MethodPatch
-	if !needsItem || cfg.OnUnknown != forward.UnknownLookup || cfg.Searches() {
+	return needsItem && HasRequestURL(cfg, idFrom)
+}
+
+// HasRequestURL reports whether a lookup by status has the URL of the request. A parameter that only the lookup has, as in
+// ?state=deleted, makes it another question.
+func HasRequestURL(cfg *forward.Config, idFrom string) bool {
+	if cfg.OnUnknown != forward.UnknownLookup || cfg.Searches() {
 		return false
 	}
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -52,6 +53,16 @@ func TestCheckProvesALogin(t *testing.T) {
 			w.Want("exit code", result.Code, 1)
 			must.Contain(t, result.Stdout, c.remedy)
 			app.wantLogins(1)
+		})
+	}
+
+	for body, warns := range map[string]bool{
+		"form:grant_type=refresh_token&refresh_token={login-password}":      true,
+		`jq:{grant_type: "refresh_token", refresh_token: $login_password}`:  true,
+		"form:grant_type=password&scope=refresh_token&key={login-password}": false,
+	} {
+		runShop(t, body, []string{"FORWARD_LOGIN_BODY=" + body}, func(_ *testing.T, w *world.World, _ *shop) {
+			w.Want("a warning", strings.Contains(w.Command("check").Stdout, "sends a refresh token"), warns)
 		})
 	}
 
