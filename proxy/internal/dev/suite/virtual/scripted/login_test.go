@@ -256,7 +256,7 @@ func TestAServerErrorCostsOneLoginInFiveMinutes(t *testing.T) {
 	for name, before := range map[string]shopHabits{"from the start": broken, "later": {}} {
 		runShop(t, name, nil, func(_ *testing.T, _ *world.World, app *shop) {
 			app.set(before)
-			app.start()
+			app.start("FORWARD_TIMEOUT=5s")
 			app.set(broken)
 			app.publishEach(11*time.Minute, "undone")
 			app.wantLoginPauses(300, 300)
