@@ -27,7 +27,29 @@ func (p *post) errorExcerpt(text []byte, origin Origin) []byte {
 	if readable.IsTraceback(text) { // its end is kept, and that cut could split a secret
 		text = p.withoutSecrets(text, len(text))
 	}
-	return p.excerpt(readable.Condense(text, maxExcerpt))
+	return p.excerpt(readable.Condense(p.withShortStrings(text), maxExcerpt))
+}
+
+// withShortStrings brings the end of an application's long JSON answer into the excerpt. An ERP, for example, sends its
+// traceback before its message. A handler that was written for rabbitonce chooses what comes first.
+func (p *post) withShortStrings(text []byte) []byte {
+	callsApplication := p.client.config.Searches() || p.client.config.Template != nil
+	if !callsApplication || p.request.Diagnose || p.request.Batch != 0 || len(text) <= maxExcerpt {
+		return text
+	}
+	return readable.ShortenStrings(p.withoutSecrets(text, len(text)), maxExcerpt) // a cut could split a secret
+}
+
+// failTextExcerpt is like excerpt for a body that contains FORWARD_FAIL_TEXT. It shows the error, not the page before it.
+func (p *post) failTextExcerpt(body []byte) []byte {
+	if short := p.withShortStrings(body); bytes.Contains(short, p.client.failText) {
+		body = short
+	}
+
+	if failTextAt := bytes.Index(body, p.client.failText); failTextAt > maxExcerpt/2 {
+		body = body[failTextAt:]
+	}
+	return p.excerpt(body)
 }
 
 // redactedExcerpt returns as much of text as the request asks for, without secrets.

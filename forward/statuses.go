@@ -82,16 +82,6 @@ func (s Statuses) contains(status int) bool {
 	return slices.ContainsFunc(s, func(r statusRange) bool { return r.low <= status && status <= r.high })
 }
 
-// firstShared returns the lowest status that both lists contain.
-func (s Statuses) firstShared(other Statuses) (int, bool) {
-	for status := lowestStatus; status <= highestStatus; status++ {
-		if s.contains(status) && other.contains(status) {
-			return status, true
-		}
-	}
-	return 0, false
-}
-
 func (c *Config) statusLists() []statusList {
 	return []statusList{
 		{"FORWARD_STATUS_DONE", c.StatusDone, Done},
@@ -110,14 +100,30 @@ type statusList struct {
 	outcome  Outcome
 }
 
+// decides reports whether a list gives a status its outcome. A doubtful rejection keeps the outcome of its other list.
+func (c *Config) decides(list statusList, status int) bool {
+	leftToSearch := list.outcome == Reject && c.RejectsUnlessFound(status)
+	return list.statuses.contains(status) && !leftToSearch
+}
+
+// firstShared returns the lowest status that both lists decide.
+func (c *Config) firstShared(a, b statusList) (int, bool) {
+	for status := lowestStatus; status <= highestStatus; status++ {
+		if c.decides(a, status) && c.decides(b, status) {
+			return status, true
+		}
+	}
+	return 0, false
+}
+
 // checkStatuses reports each pair of lists that overlap.
 func (c *Config) checkStatuses() (problems []error) {
 	lists := c.statusLists()
 	for i, list := range lists {
 		for _, other := range lists[i+1:] {
-			if status, found := list.statuses.firstShared(other.statuses); found {
-				problems = append(problems, fmt.Errorf("%s contains %d, and so does %s: remove it from one of them",
-					list.variable, status, other.variable))
+			if status, found := c.firstShared(list, other); found {
+				problems = append(problems, fmt.Errorf("%s contains %d, and so does %s: remove it from one of them%s",
+					list.variable, status, other.variable, sharingHint(list, other, status)))
 			}
 		}
 	}
@@ -166,7 +172,7 @@ func (c *Config) ListsStatus(status int) bool {
 // listedOutcome returns the outcome that a FORWARD_STATUS_* setting gives to status, if any setting lists it.
 func (c *Config) listedOutcome(status int) (outcome Outcome, listed bool) {
 	for _, list := range c.statusLists() {
-		if list.statuses.contains(status) {
+		if c.decides(list, status) {
 			outcome = list.outcome
 			listed = true
 		}
