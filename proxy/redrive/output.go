@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/cause"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/republish"
 )
@@ -53,7 +54,7 @@ func newListEntry(dead republish.DeadLetter) listEntry {
 		ID:       dead.ID,
 		Reason:   dead.Reason,
 		DeadID:   letter.Annotation(dead, "dead-id"),
-		Response: answer.FirstLine(letter.Annotation(dead, "response")),
+		Response: cause.Line(letter.Annotation(dead, "response")),
 
 		RoutingKey: name.RoutingKey,
 		Type:       name.Type,

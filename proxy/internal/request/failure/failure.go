@@ -112,6 +112,8 @@ func (f Failure) withStatus(what string) string {
 // Cause names the problem behind a series of failures like f. It returns "" if f points to no particular problem.
 func (f Failure) Cause() string {
 	switch {
+	case f.Status/100 == 2 && f.Kind != Job:
+		return fmt.Sprint("the service answers ", f.Status, " without confirming the work")
 	case f.Status != 0 && f.Kind != Job: // a job ends with a report, not with a response
 		return fmt.Sprint("the service answers ", f.Status)
 	case f.Kind == Job && f.Outcome == forward.Unknown:

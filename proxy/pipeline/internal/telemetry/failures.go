@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/cause"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/status"
@@ -49,7 +49,7 @@ func (f *Failures) Add(m *message.Message, attempts int, why failure.Failure, re
 		Attempts: attempts,
 		Why:      why.String(),
 		Failure:  why,
-		Response: answer.FirstLine(string(response)),
+		Response: cause.Line(string(response)),
 
 		RoutingKey: m.Event.RoutingKey,
 		Type:       m.Event.Type,

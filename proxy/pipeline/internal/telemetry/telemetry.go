@@ -18,6 +18,7 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/cause"
 	"rabbitonce/proxy/internal/base/logthrottle"
 	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/base/warning"
@@ -267,7 +268,7 @@ func (t *Telemetry) responseField(dead message.DeadLetter) slog.Attr {
 	if len(dead.Response) == 0 || (!isRedirect && !logsBodies) {
 		return slog.Attr{}
 	}
-	return slog.String("response", answer.FirstLine(string(dead.Response)))
+	return slog.String("response", cause.Line(string(dead.Response)))
 }
 
 // RecordLost logs that a message with an unknown outcome has found no record. It logs at most one line in ten seconds.

@@ -9,8 +9,8 @@ import (
 	"sync"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/base/cause"
 	"rabbitonce/proxy/internal/request/failure"
-	"rabbitonce/proxy/internal/tools/deadletters/cause"
 	"rabbitonce/proxy/republish"
 )
 

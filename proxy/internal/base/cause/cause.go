@@ -11,6 +11,8 @@ import (
 	"strings"
 )
 
+const tracebackStart = "Traceback (most recent call last):"
+
 // Of reduces a response in JSON, HTML, XML or plain text to one line of any length.
 func Of(response string) string {
 	const byteOrderMark = "\ufeff"
@@ -50,7 +52,7 @@ func ofPlainText(text string) string {
 	first := strings.TrimSpace(lines[0])
 
 	switch {
-	case first == "Traceback (most recent call last):":
+	case first == tracebackStart:
 		return cmp.Or(lastException(lines), first)
 	case introduction.MatchString(first) && len(lines) > 1:
 		return first + " " + lines[1]

@@ -1,0 +1,21 @@
+package cause
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestTheLineOfALongAnswerNamesItsError(t *testing.T) {
+	traceback := tracebackStart + strings.Repeat(`\n  File \"sale.py\"`, 30)
+
+	for name, c := range map[string]struct{ response, want string }{
+		"short":              {`{"error":"no stock","at":1}`, `{"error":"no stock","at":1}`},
+		"after a traceback":  {`{"error":{"code":200,"data":{"debug":"` + traceback + `","message":"no\nstock"}}}`, "no stock"},
+		"before a traceback": {`{"error":["no stock","` + traceback + `"]}`, `{"error":["no stock","Traceback`},
+		"without an error":   {`{"debug":"` + traceback + `"}`, `{"debug":"Traceback`},
+	} {
+		if got := Line(c.response); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: the line is %q, want it to begin with %q", name, got, c.want)
+		}
+	}
+}
