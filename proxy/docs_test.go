@@ -56,6 +56,7 @@ func letterHeaders() []string {
 	m := &broker.Delivery{Expiration: "60000", UserId: "guest"}
 	full := pipeline.DeadLetterInfo{Reason: dedup.ReasonRejected, DeadID: "0123456789abcdef", Status: 400, Problem: "why", Response: []byte("what")}
 	full.OutcomesKnown = true
+	full.NotFound = true
 	sent, _ := pipeline.ComposeDeadLetter("orders", m, full, math.MaxInt)
 	return append(slices.Collect(maps.Keys(sent.Headers)), republish.HeaderPrefix+"left-out")
 }

@@ -17,9 +17,10 @@ import (
 
 const editHelp = "Opens the body in VISUAL, EDITOR or vi, unless --file or --keep-body is given. " +
 	"The message keeps its ID. After an unknown outcome\n" +
-	"it is refused. A conflict, or a message without an ID, is sent under a new ID, " +
+	"it is refused, unless the search found nothing. " +
+	"A conflict, or a message without an ID, is sent under a new ID,\n" +
 	"in the place that DEDUP_ID_FROM names.\n" +
-	"Asks first for a conflict, whose work may be done already, and before the new ID overwrites a value.\n" +
+	"Asks first if the work may be done already, and before the new ID overwrites a value.\n" +
 	"Saves the original dead letter in the current folder, if it can. import restores it."
 
 func editAction() Command {
@@ -160,7 +161,7 @@ func (c *deadLetterCall) unchangedError(detail deadletters.Detail) error {
 	return errors.New("nothing was sent, because the body is unchanged. To send it as it is: " + command)
 }
 
-// send replaces the dead letter by a message with this body. If that needs a risky new ID, it asks the operator first.
+// send replaces the dead letter by a message with this body. If that has risks, it asks the operator first.
 func (o *editOptions) send(ctx context.Context, c *deadLetterCall, detail deadletters.Detail, body []byte) error {
 	unchanged := bytes.Equal(body, detail.Body.Content)
 	keepsID := detail.ID != "" && detail.Edit.NewID == ""
@@ -188,7 +189,12 @@ func (o *editOptions) send(ctx context.Context, c *deadLetterCall, detail deadle
 			c.printNote(answer.Sentence(risk))
 		}
 	}
-	if err := c.confirm(ctx, "Process it as a new event, under a new ID?"); err != nil {
+
+	question := "Process it as a new event, under a new ID?"
+	if unconfirmed.KeepsID {
+		question = "Send the correction?"
+	}
+	if err := c.confirm(ctx, question); err != nil {
 		return err
 	}
 

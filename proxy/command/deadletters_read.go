@@ -255,6 +255,8 @@ func recordText(detail deadletters.Detail) string {
 		return "not available: " + detail.RecordProblem
 	case detail.Record == nil:
 		return "none"
+	case detail.NotFound:
+		return detail.Record.State + ", after an unknown outcome: the search did not find its work"
 	case detail.Record.EverUnknown:
 		return detail.Record.State + ", after an unknown outcome: the service may have done the work"
 	}

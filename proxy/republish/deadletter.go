@@ -16,7 +16,7 @@ import (
 // reopens the record, and left-out, which remains true.
 var DeadLetterHeaders = []string{
 	"reason", "attempts", "status", "error", "response", "queue", "exchange", "routing-key", "first-seen", "dead-at",
-	"expiration", "user-id", "priority",
+	"expiration", "user-id", "priority", "not-found",
 }
 
 // DeadLetter is a message read from a dead-letter queue. Either rabbitonce published it, with its own headers, or the

@@ -137,3 +137,31 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		w.WantDeadLetters("a rejected")
 	})
 }
+
+func TestADeadLetterThatTheSearchDidNotFindIsCorrectedAfterAConfirmation(t *testing.T) {
+	searching := world.Options{Environ: []string{
+		"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=http://" + world.ServiceAddress + "/search?q={mark}", "FORWARD_LOOKUP_TEXT={mark}",
+		"FORWARD_HEADERS=X-Ref: {mark}", "FORWARD_HEALTH_PATH=/health", "FORWARD_TIMEOUT=5s", "FORWARD_STATUS_UNKNOWN=499-599",
+	}}
+
+	world.Run(t, searching, func(t *testing.T, w *world.World) {
+		w.HandleGet(world.Always(world.Reply{Status: 204}))
+		w.Script("a", world.Reply{Status: 503}, world.Reply{Status: 400, Body: "no stock"}, world.Reply{Status: 204})
+		w.Start("first")
+		w.Publish("a")
+		time.Sleep(time.Minute)
+
+		v := visit(t, w)
+		page := v.open(v.open(ordersPage).link("a")).wants(200, "no stock", "Correct and retry", "both can be saved", "the correction sent")
+		address := page.find(`action="(/edit[^"]+)"`)
+		form := []string{"body", "corrected"}
+
+		v.settle(v.post(address, form...)).wants(200, "needs your confirmation")
+		v.settle(v.post(address, append(form, "confirmed", page.field("confirmed"))...)).wants(200, "Sent a")
+		time.Sleep(time.Minute)
+
+		w.WantRequests("a #1 503", "a #2 flagged 400", "a #1 flagged 204")
+		w.Want("the last body", w.Requests("a")[2].Body, "corrected")
+		w.WantFinished()
+	})
+}

@@ -106,6 +106,7 @@ func (p *deadLetterPage) causeCard() g.Node {
 	return h.Section(h.Class("card"),
 		h.H2(g.Text("What happened")),
 		h.P(g.Text(failure.ExplainReason(p.detail.Reason))),
+		g.If(p.detail.NotFound, h.P(g.Text("An outcome was unknown, but the search did not find its work."))),
 		quotation("The service's answer", p.detail.Response),
 		quotation("Error", p.detail.Error),
 	)

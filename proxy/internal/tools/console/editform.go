@@ -84,7 +84,7 @@ func (p *deadLetterPage) editForm(lastAction *actionResult) g.Node {
 		warningBox(p.returnWarning),
 		warningBox(rule.Caution),
 		g.If(!p.queue.saveOriginals, p.originalDownload()),
-		g.If(len(rule.Risks) > 0, risksCheckBox()),
+		g.If(len(rule.Risks) > 0, p.risksCheckBox()),
 		buttonRow(
 			h.Button(h.Class("primary"), h.Aria("keyshortcuts", "Control+Enter"), g.Text("Send")),
 			button(p.queue.listURL(), "Cancel"),
@@ -122,10 +122,15 @@ func bodyTextArea(text string) g.Node {
 }
 
 // risksCheckBox makes the operator accept the risks that the page shows above the editor.
-func risksCheckBox() g.Node {
+func (p *deadLetterPage) risksCheckBox() g.Node {
+	wish := "this message processed as a new event"
+	if p.detail.NotFound {
+		wish = "the correction sent"
+	}
+
 	return h.P(h.Label(
 		h.Input(h.Type("checkbox"), h.Name("confirmed"), h.Value("1"), h.Required()),
-		g.Text(" I have read the warning above, and want this message processed as a new event"),
+		g.Text(" I have read the warning above, and want "+wish),
 	))
 }
 

@@ -36,9 +36,15 @@ func (c Correction) bodyFor(dead republish.DeadLetter) []byte {
 }
 
 // UnconfirmedError says that Edit has changed nothing, because it needs Correction.Confirmed.
-type UnconfirmedError struct{ Risks []string }
+type UnconfirmedError struct {
+	Risks   []string
+	KeepsID bool // the risks are not those of a new ID
+}
 
-func (UnconfirmedError) Error() string {
+func (e UnconfirmedError) Error() string {
+	if e.KeepsID {
+		return "nothing was sent, because a correction after an unknown outcome needs your confirmation"
+	}
 	return "nothing was sent, because a new ID needs your confirmation"
 }
 
@@ -120,7 +126,7 @@ func (r *editRun) decide(ctx context.Context, dead republish.DeadLetter) (reader
 	}
 
 	if len(corrected.risks) > 0 && !r.correction.Confirmed {
-		r.inputErr = UnconfirmedError{Risks: corrected.risks}
+		r.inputErr = UnconfirmedError{Risks: corrected.risks, KeepsID: wasSearchedInVain(dead, stored)}
 		return reader.Keep(), nil
 	}
 
@@ -166,12 +172,13 @@ func (r *editRun) saveOriginal(dead republish.DeadLetter) error {
 }
 
 // checkAndForgetRecord returns an error if a dead letter must not be edited. Otherwise it deletes the record of the
-// ID, because a changed body under a recorded ID is a conflict. The record stays if the message gets a new ID.
+// ID, because a changed body under a recorded ID is a conflict. The record stays if the message gets a new ID, or
+// must be searched for again.
 func (r *editRun) checkAndForgetRecord(ctx context.Context, dead republish.DeadLetter, stored recordLookup) error {
 	if err := r.queue.checkEditable(dead, stored); err != nil {
 		return err
 	}
-	if needsNewID(dead, stored) || !stored.Found {
+	if needsNewID(dead, stored) || wasSearchedInVain(dead, stored) || !stored.Found {
 		return nil
 	}
 
@@ -228,7 +235,12 @@ func (q *Queue) newReplacement(dead republish.DeadLetter, stored recordLookup, b
 			answer.DisplayID(dead.ID), answer.DisplayID(editedID.Value))
 	}
 
-	return replacement{message: &message, isRepeat: isRepeat}, nil
+	corrected := replacement{message: &message, isRepeat: isRepeat}
+	markAsCorrection(&message, dead)
+	if wasSearchedInVain(dead, stored) {
+		corrected.risks = []string{lateOriginalRisk}
+	}
+	return corrected, nil
 }
 
 // isRepeatedEdit reports whether the record shows that an interrupted edit has already sent this body. The record of a

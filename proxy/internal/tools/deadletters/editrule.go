@@ -29,7 +29,7 @@ type EditRule struct {
 	Place string `json:"place,omitempty"`
 	// Caution is what the operator should know first.
 	Caution string `json:"caution,omitempty"`
-	// Risks say how a new ID can repeat or spoil the work. The operator must confirm them.
+	// Risks say how the edit can repeat or spoil the work. The operator must confirm them.
 	Risks []string `json:"risks,omitempty"`
 }
 
@@ -40,6 +40,10 @@ func (q *Queue) editRule(dead republish.DeadLetter, stored recordLookup) EditRul
 	}
 	if needsNewID(dead, stored) {
 		return q.newIDRule(dead, stored)
+	}
+
+	if wasSearchedInVain(dead, stored) {
+		return EditRule{Risks: []string{lateOriginalRisk}}
 	}
 
 	// Only the record knows of earlier unknown outcomes. Even a dead letter with a single attempt may have had some,
@@ -116,6 +120,7 @@ func (q *Queue) checkEditable(dead republish.DeadLetter, stored recordLookup) er
 	// The record of another message says nothing about the requests for this one.
 	recordIsOfOtherMessage := conflict && !recordIsOwn && q.comparesBodies()
 	recordedUnknown := stored.everUnknown() && !recordIsOfOtherMessage
+	notFound := wasSearchedInVain(dead, stored)
 
 	switch {
 	case dead.Reason == failure.ConflictUnknown:
@@ -130,7 +135,10 @@ func (q *Queue) checkEditable(dead republish.DeadLetter, stored recordLookup) er
 	case endedUnknown && conflict:
 		return refusef(overtakenUnknownRefusal)
 
-	case endedUnknown || recordedUnknown:
+	case notFound && q.bothIDsAreHashes(stored.id, dead):
+		return refusef(hashedMarkRefusal)
+
+	case endedUnknown || recordedUnknown && !notFound:
 		return refusef(unknownOutcomeRefusal)
 
 	case stored.hasState(dedup.StateWaiting):

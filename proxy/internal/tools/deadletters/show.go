@@ -26,6 +26,8 @@ type Detail struct {
 	Record        *inspect.RecordInfo `json:"record"`                   // nil if there is none, or after a problem
 	RecordProblem string              `json:"record_problem,omitempty"` // why the store could not be asked
 
+	NotFound bool `json:"not_found,omitempty"` // an outcome was unknown, but a search after the last request found no work
+
 	Edit      EditRule `json:"edit"`
 	CanBeDone bool     `json:"can_be_done"` // MarkDone would accept it
 }
@@ -68,6 +70,7 @@ func (q *Queue) describe(ctx context.Context, dead republish.DeadLetter) Detail 
 	stored := records.lookUp(ctx, dead)
 	detail.Record = records.describe(ctx, dead, stored)
 	detail.RecordProblem = answer.ErrText(stored.err)
+	detail.NotFound = wasSearchedInVain(dead, stored)
 	detail.Edit = q.editRule(dead, stored)
 	detail.CanBeDone = q.checkCanBeDone(dead, stored) == nil
 

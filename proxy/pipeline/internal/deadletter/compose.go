@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/rabbit/searched"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/republish"
@@ -28,6 +29,8 @@ func Compose(
 	// These may be left from an earlier dead letter or a wait queue.
 	delete(headers, message.OutcomesKnownHeader)
 	delete(headers, message.PendingDeadLetterHeader)
+	delete(headers, searched.CorrectedHeader)
+	delete(headers, searched.NotFoundHeader)
 	delete(headers, prefix+"left-out")
 	delete(headers, prefix+"status")
 
@@ -42,6 +45,9 @@ func Compose(
 	republish.SetOrClear(headers, prefix+"response", strings.ToValidUTF8(string(info.Response), "?"))
 	if info.OutcomesKnown {
 		republish.SetOrClear(headers, message.OutcomesKnownHeader, info.DeadID)
+	}
+	if info.NotFound {
+		republish.SetOrClear(headers, searched.NotFoundHeader, info.DeadID)
 	}
 	if info.Status != 0 {
 		headers[prefix+"status"] = int64(info.Status)

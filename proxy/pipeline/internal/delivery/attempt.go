@@ -33,6 +33,7 @@ type Attempt struct {
 	slot               Slot // points to ownSlot, unless the work has provided another slot
 	ownSlot            flow.Slot
 	candidate          brake.Candidate // a field, to save an allocation
+	rejections         rejections      // before this attempt; read with each claim
 	holdsDuplicateLock bool
 	reportedTakeover   bool
 }
@@ -157,6 +158,10 @@ func (a *Attempt) Act(decision Decision) message.Next {
 	case StepDeadLetter:
 		return a.Recorder.deadLetter(decision.Reason, nil) // no result: nothing was POSTed
 	default: // StepWait: another holder has the claim, or the retry is not due
+		if a.lookup.awaitsEarlySearch() {
+			return a.lookup.searchEarly()
+		}
+
 		d.Telemetry.DuplicateWaits(a.Message, a.Claim)
 		return retry.AsDuplicate(d.Cfg, a.Message, a.Claim)
 	}
@@ -170,6 +175,7 @@ func (a *Attempt) rules() rules {
 	checksRedrives := d.Resolver.Provisional() && d.Cfg.Dedup.Mode != dedup.ModeObserve
 	r.redriven = checksRedrives && a.Message.RedrivenInDoubt()
 	r.foundNotDone = isSameClaim(a.lookup.notDoneUnder, &a.Claim.Record)
+	r.rejections = a.rejections.count
 	r.inDoubt = a.Message.InDoubt
 	r.cause = a.Sender.cause
 	return r

@@ -150,13 +150,13 @@ func (c *claimer) request() dedup.ClaimRequest {
 func (c *claimer) claimOnce() (Decision, error) {
 	a := c.attempt
 
-	var err error
-	a.Claim, err = a.deliverer.Records.claim(a.AbortCtx, c.request(), a.RequestShare)
-	if err != nil {
+	if err := c.sendClaim(); err != nil {
 		return Decision{}, err
 	}
-
 	if err := c.applyTombstone(); err != nil {
+		return Decision{}, err
+	}
+	if err := c.readRejections(); err != nil {
 		return Decision{}, err
 	}
 	c.compareKind()
@@ -170,6 +170,22 @@ func (c *claimer) claimOnce() (Decision, error) {
 		return c.decideWithExtraAttempt(rules) // the store may hold a grant of one more attempt
 	}
 	return decision, nil
+}
+
+// sendClaim sets the attempt's Claim to the store's answer. A correction claims twice: see correction.go.
+func (c *claimer) sendClaim() (err error) {
+	a := c.attempt
+	records := a.deliverer.Records
+	request := c.request()
+
+	a.Claim, err = records.claim(a.AbortCtx, request, a.RequestShare)
+	if err != nil || !c.foundOwnDeadRecord() {
+		return err
+	}
+
+	request.Compare = false
+	a.Claim, err = records.claim(a.AbortCtx, request, a.RequestShare)
+	return err
 }
 
 // awaitStore handles a claim that failed with claimErr, usually by waiting until the store is up again. It returns nil

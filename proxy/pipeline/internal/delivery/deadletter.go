@@ -34,6 +34,7 @@ func (r *Recorder) deadLetter(reason dedup.Reason, result *forward.Result) messa
 
 	deadLetter := r.newDeadLetter(reason, result)
 	deadLetter.KeepRecord = a.Claim.Record.EverUnknown || outcomeUnknown // the work may be done: keep stopping duplicates
+	deadLetter.NotFound = a.lookup.searchedInVain(reason)
 
 	if err := d.Records.markDead(a.AbortCtx, a.Claim.Lease, reason, deadLetter.DeadID, outcomeUnknown); err != nil {
 		return r.afterFailedWrite(err)
@@ -61,7 +62,7 @@ func (r *Recorder) newDeadLetter(reason dedup.Reason, result *forward.Result) me
 		deadLetter.Response = result.Response()
 		deadLetter.Problem = answer.ErrText(result.Err)
 	} else {
-		r.attempt.Message.AddLastAnswer(&deadLetter)
+		r.attempt.addLastAnswer(&deadLetter)
 	}
 
 	rejectedBeforeSending := posted && result.Outcome == forward.Reject && result.Status == 0
@@ -127,9 +128,10 @@ func (r *Recorder) republishUnlessDone(dead FinalRecord) message.Next {
 		Attempts:   dead.Record.Attempts,
 		FirstSeen:  dead.Record.FirstClaimed,
 		KeepRecord: dead.Record.EverUnknown,
+		NotFound:   a.lookup.searchedInVain(dead.Record.Reason),
 		Response:   dead.Report,
 	}
-	a.Message.AddLastAnswer(&deadLetter)
+	a.addLastAnswer(&deadLetter)
 	return d.DeadLetters.Publish(a.DrainCtx, a.Message, deadLetter)
 }
 

@@ -56,6 +56,7 @@ func (s *Sender) describe(record dedup.Record, age time.Duration) brake.Attempt 
 
 	tooOld := age > cfg.Retry.MaxAge
 	lastInDoubt := inDoubt && record.Unknown >= cfg.Forward.UnknownMax
+	lastRejection := s.attempt.rejections.count >= rejectionsToGiveUp-1
 	followsDeferral := number == 1 || s.attempt.Message.DeferredAttempt == record.Attempts-1
 
 	return brake.Attempt{
@@ -65,7 +66,7 @@ func (s *Sender) describe(record dedup.Record, age time.Duration) brake.Attempt 
 		Repeat:  isRepeat,
 		InDoubt: inDoubt,
 		Invited: isRepeat && followsDeferral && !tooOld,
-		Last:    number >= cfg.Retry.MaxAttempts || tooOld || lastInDoubt,
+		Last:    number >= cfg.Retry.MaxAttempts || tooOld || lastInDoubt || lastRejection,
 	}
 }
 

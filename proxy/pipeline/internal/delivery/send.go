@@ -24,6 +24,8 @@ type Sender struct {
 	admitted    bool  // Outages has admitted the request
 	cause       Cause // how Outages has explained the answer
 
+	took time.Duration // from the start of the request to its end
+
 	answer *forward.Answer // of a success whose message has a caller
 }
 
@@ -96,6 +98,7 @@ func (s *Sender) send(post Post, attemptNumber int, outcomeUnknown bool) forward
 		request.KeepAnswer = d.Completer.hasCaller(a.Message)
 		result = post(a.AbortCtx, a.Message, request)
 		s.answer = result.Answer
+		s.took = time.Since(began)
 	}
 
 	cause := d.Outages.Explain(a.DrainCtx, result, began)

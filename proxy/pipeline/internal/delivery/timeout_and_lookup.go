@@ -26,7 +26,8 @@ import (
 //   - lookup, table: the next attempt asks the Resolver first (lookup.run). A message without a claim is dead-lettered.
 //
 // The next attempt starts after a step of RETRY_BACKOFF, and never before the deadline of the earlier request
-// (retry/delay.go). After a crash the next claim finds the expired lease, and decideGranted applies the same policy.
+// (retry/delay.go), or later if that was slow (slowrequest.go). After a crash the next claim finds the expired lease, and
+// decideGranted applies the same policy.
 // With long work every unknown outcome is handled like a crash, after FORWARD_SILENCE.
 
 // decideUnknown decides whether a request with an unknown outcome is followed by another attempt or by a dead letter.
@@ -60,6 +61,7 @@ func decideUnknown(record dedup.Record, tooOld bool, r rules) Decision {
 // resolve, and choose it in addResolver (pipeline/wiring.go).
 type Resolver interface {
 	// Resolve answers the question. It must return when ctx ends, and may return when drainCtx ends.
+	// NeverDone comes with an error if it rests on an operator's redrive, and not on the service's answer.
 	Resolve(ctx, drainCtx context.Context, question Question) (forward.Finding, error)
 
 	// Provisional reports whether a late request may still do the work after Resolve has answered "never done". That
@@ -84,6 +86,8 @@ type Question struct {
 type lookup struct {
 	attempt *Attempt
 	asked   bool // run has asked the resolver
+
+	foundNothing bool // the service has answered the latest question with "never done"
 
 	// notDoneUnder is the record of the claim under which a provisional resolver answered "never done", or nil.
 	notDoneUnder *dedup.Record
@@ -116,6 +120,9 @@ func (l *lookup) run() message.Next {
 	case forward.NeverDone:
 		return l.afterNeverDone()
 	case forward.FoundDone:
+		if l.isUnsentCorrection() {
+			return l.afterOriginalFound()
+		}
 		return l.afterFoundDone()
 	default:
 		return l.afterInconclusive(finding, err)
@@ -145,10 +152,13 @@ func (l *lookup) askWithinRate() (forward.Finding, error) {
 
 // postpone lets the message wait for its search without a claim or a worker slot.
 func (l *lookup) postpone(delay time.Duration) message.Next {
-	a := l.attempt
-	a.ReleaseClaim()
+	l.attempt.ReleaseClaim()
+	return l.waitForRoom(delay)
+}
 
-	if time.Since(a.Message.Received) > retry.MaxLocalWait {
+// waitForRoom returns the wait of a message whose search was postponed.
+func (l *lookup) waitForRoom(delay time.Duration) message.Next {
+	if time.Since(l.attempt.Message.Received) > retry.MaxLocalWait {
 		delay = max(delay, config.ReturnStep) // in a wait queue, before the broker's consumer timeout
 	}
 	return message.Wait(delay)
@@ -166,12 +176,25 @@ func (l *lookup) ask() (forward.Finding, error) {
 	_ = lease.AfterLost(func() { cancel(service.ErrLeaseLost) }) // also runs if the lease is already lost
 	defer lease.AfterLost(nil)                                   // removes the callback
 
-	return a.deliverer.Resolver.Resolve(ctx, a.DrainCtx, Question{
+	return l.resolve(ctx, Question{
 		Message:     a.Message,
 		Record:      a.Claim.Record,
 		Requests:    a.Claim.Record.Attempts - 1, // this attempt has sent nothing
 		SilentSince: lease.SilentSince().UnixMilli(),
 	})
+}
+
+// resolve puts a question to the resolver, and notes what the service has answered.
+func (l *lookup) resolve(ctx context.Context, question Question) (forward.Finding, error) {
+	finding, err := l.attempt.deliverer.Resolver.Resolve(ctx, l.attempt.DrainCtx, question)
+	l.foundNothing = finding == forward.NeverDone && err == nil
+	return finding, err
+}
+
+// searchedInVain reports whether a search has just found no work, so that a dead letter for this reason may be corrected.
+// The reason unknown-outcome says that the doubt remains.
+func (l *lookup) searchedInVain(reason dedup.Reason) bool {
+	return l.foundNothing && l.attempt.deliverer.Cfg.Forward.Searches() && reason != dedup.ReasonUnknownOutcome
 }
 
 // afterNeverDone records that the service never did the work, and claims again with the same token in order to POST.
@@ -263,7 +286,7 @@ func (l *lookup) askBeforeDeadLetter(record dedup.Record) forward.Finding {
 	}
 
 	question := Question{Message: a.Message, Record: record, Requests: record.Attempts}
-	finding, err := a.deliverer.Resolver.Resolve(a.DrainCtx, a.DrainCtx, question)
+	finding, err := l.resolve(a.DrainCtx, question)
 	if errors.Is(err, ErrUnresolvable) {
 		return forward.NeverDone // the dead letter's record keeps the doubt
 	}

@@ -10,7 +10,7 @@ import (
 	"rabbitonce/proxy/republish"
 )
 
-// LastAnswerHeader carries a message's last answer through a wait queue. No decision depends on it, so it may be dropped.
+// LastAnswerHeader carries a message's last answer through a wait queue. Nothing is sent sooner without it, so it may be dropped.
 const LastAnswerHeader = republish.HeaderPrefix + "parked-answer"
 
 // lastAnswer is how a message's latest request ended. A lookup can put off the dead letter to a later attempt, which
@@ -22,6 +22,8 @@ type lastAnswer struct {
 	Status   int    `json:"status,omitempty"`
 	Problem  string `json:"error,omitempty"`
 	Response []byte `json:"response,omitempty"`
+
+	EarlySearch time.Time `json:"search,omitzero"` // see Message.EarlySearch
 }
 
 // RememberAnswer keeps the result of a request for AddLastAnswer.
@@ -31,6 +33,22 @@ func (m *Message) RememberAnswer(result forward.Result) {
 		Status:           result.Status,
 		Problem:          republish.Shorten(answer.ErrText(result.Err)),
 		Response:         result.Response(),
+	}
+}
+
+// EarlySearch returns when the message may search for the work of its latest request, although its record still waits.
+// It is zero if no such search is to come.
+func (m *Message) EarlySearch() time.Time {
+	if m.lastAnswer == nil {
+		return time.Time{}
+	}
+	return m.lastAnswer.EarlySearch
+}
+
+// SetEarlySearch sets the result of EarlySearch, until the next RememberAnswer. It has no effect before the first.
+func (m *Message) SetEarlySearch(at time.Time) {
+	if m.lastAnswer != nil {
+		m.lastAnswer.EarlySearch = at
 	}
 }
 

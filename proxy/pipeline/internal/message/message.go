@@ -15,6 +15,7 @@ import (
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/base/event"
+	"rabbitonce/proxy/internal/rabbit/searched"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/republish"
 )
@@ -164,6 +165,12 @@ const OutcomesKnownHeader = republish.HeaderPrefix + "outcomes-known"
 func (m *Message) RedrivenInDoubt() bool {
 	deadID := m.DeadID()
 	return deadID != "" && m.Headers[OutcomesKnownHeader] != deadID
+}
+
+// IsCorrection reports whether the message is an edited dead letter, whose original a search had not found.
+func (m *Message) IsCorrection() bool {
+	deadID := m.DeadID()
+	return deadID != "" && m.Headers[searched.CorrectedHeader] == deadID
 }
 
 // LogID returns the ID as logs show it.

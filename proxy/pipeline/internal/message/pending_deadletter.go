@@ -21,6 +21,7 @@ type DeadLetter struct {
 	FirstSeen  time.Time
 	KeepRecord bool // the dead record must stay, as after an unknown outcome
 	InDoubt    bool // see failure.ReasonName
+	NotFound   bool // see searched.NotFoundHeader
 
 	OutcomesKnown bool // see OutcomesKnownHeader; set when the dead letter is published
 }
@@ -54,6 +55,7 @@ type storedDeadLetter struct {
 	FirstSeen  time.Time `json:"first_seen"`
 	KeepRecord bool      `json:"keep_record,omitempty"`
 	InDoubt    bool      `json:"in_doubt,omitempty"`
+	NotFound   bool      `json:"not_found,omitempty"`
 }
 
 // SetPendingDeadLetter stores a dead letter that the broker has refused in the message's headers. It never replaces an
@@ -76,6 +78,7 @@ func (m *Message) SetPendingDeadLetter(deadLetter DeadLetter) (firstRefused time
 		FirstSeen:        deadLetter.FirstSeen,
 		KeepRecord:       deadLetter.KeepRecord,
 		InDoubt:          deadLetter.InDoubt,
+		NotFound:         deadLetter.NotFound,
 	})
 	if err != nil {
 		return now // encoding fails only for an out-of-range time, which must come from a forged header
@@ -106,6 +109,7 @@ func (m *Message) PendingDeadLetter() *DeadLetter {
 		FirstSeen:  stored.FirstSeen,
 		KeepRecord: stored.KeepRecord,
 		InDoubt:    stored.InDoubt,
+		NotFound:   stored.NotFound,
 	}
 }
 

@@ -31,6 +31,10 @@ func (w *Watch) explainUnlisted(ctx context.Context, result forward.Result) deli
 		return delivery.CauseOtherPage
 	}
 
+	if w.cfg.IsDoubtfulRejection(result) { // the settings expect this answer, and its dead letter shows it
+		return delivery.CauseRequest
+	}
+
 	lacksStatus := len(w.cfg.StatusDone) > 0 && !w.cfg.Batches() // a batch without a list gets other advice
 	if lacksStatus || errors.Is(result.Err, forward.ErrNoDoneText) {
 		w.noteUnlisted(result)

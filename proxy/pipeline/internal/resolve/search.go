@@ -43,7 +43,7 @@ func (s Search) Resolve(ctx, drainCtx context.Context, question delivery.Questio
 func leaveToOperator(question delivery.Question, cause error) (forward.Finding, error) {
 	isRedriven := question.Message.DeadID() != ""
 	if isRedriven && question.Record.Unknown == 0 { // a redrive resets that count
-		return forward.NeverDone, nil
+		return forward.NeverDone, cause
 	}
 	return forward.NotKnown, fmt.Errorf("%w: %w", delivery.ErrUnresolvable, cause)
 }

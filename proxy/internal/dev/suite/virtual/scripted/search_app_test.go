@@ -70,7 +70,7 @@ func (a *searchApp) post(r world.Request) world.Reply {
 		return world.Reply{Drop: true}
 	}
 	if isFirst && r.ID == "slow" {
-		time.Sleep(20 * time.Second)
+		time.Sleep(25 * time.Second) // beyond four times FORWARD_TIMEOUT
 	}
 
 	a.store(r)

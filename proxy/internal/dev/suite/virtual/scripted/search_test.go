@@ -193,10 +193,10 @@ func TestASearchFaultThatNoControlSeesRepeatsWorkButLosesNone(t *testing.T) {
 		settings []string
 		ids      []string // the first is repeated
 	}{
-		"the item is on page two":          {searchFaults{pageSize: 1}, searchingByID, []string{"done-1", "done-10"}},
-		"lags long, on a quiet queue":      {searchFaults{lag: 12 * time.Second}, nil, []string{"done"}},
-		"hides just this item":             {searchFaults{hides: "done"}, nil, []string{"done"}},
-		"the request outlasts the timeout": {searchFaults{}, nil, []string{"slow"}},
+		"the item is on page two":       {searchFaults{pageSize: 1}, searchingByID, []string{"done-1", "done-10"}},
+		"lags long, on a quiet queue":   {searchFaults{lag: 12 * time.Second}, nil, []string{"done"}},
+		"hides just this item":          {searchFaults{hides: "done"}, nil, []string{"done"}},
+		"the request outlasts the wait": {searchFaults{}, nil, []string{"slow"}},
 	} {
 		runSearch(t, name, func(w *world.World, app *searchApp) {
 			app.startWithWitness(c.settings...)

@@ -1,0 +1,139 @@
+package scripted
+
+import (
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/internal/dev/kit/world"
+)
+
+// lastCoveredCommit is just short of the four minutes after a slow request's start that the manual promises.
+const lastCoveredCommit = 4*time.Minute - time.Second
+
+// lockOnce lets the first request for the ID "late" end with a reply, and commit so long after its start.
+func (a *searchApp) lockOnce(reply world.Reply, commitAfter time.Duration) {
+	a.w.Handle(func(r world.Request) world.Reply {
+		if r.ID != "late" || r.Earlier > 0 {
+			return a.post(r)
+		}
+		time.AfterFunc(commitAfter, func() { a.store(r) })
+		return reply
+	})
+}
+
+func TestTheLateCommitOfASlowRequestIsNotRepeated(t *testing.T) {
+	hangs := world.Reply{Hang: true}
+	after := func(delay time.Duration, status int) world.Reply { return world.Reply{Delay: delay, Status: status} }
+
+	endings := map[string]struct {
+		reply     world.Reply
+		meanwhile func(w *world.World, sender *world.Replica) // runs 15 seconds into the request
+	}{
+		"timeout":           {reply: hangs},
+		"503":               {reply: after(30*time.Second, http.StatusServiceUnavailable)},
+		"504":               {reply: after(10*time.Second, http.StatusGatewayTimeout)},
+		"524":               {reply: after(59*time.Second, 524)},
+		"listed error":      {reply: after(30*time.Second, http.StatusInternalServerError)},
+		"connection closed": {reply: world.Reply{Delay: 10 * time.Second, Drop: true}},
+		"shutdown":          {hangs, func(_ *world.World, sender *world.Replica) { sender.Stop() }},
+		"pause":             {hangs, func(_ *world.World, sender *world.Replica) { pauseFor(sender, time.Minute) }},
+		"store down": {hangs, func(w *world.World, _ *world.Replica) {
+			w.SetStoreDown(true)
+			time.Sleep(40 * time.Second)
+			w.SetStoreDown(false)
+		}},
+		"retry-now": {hangs, func(w *world.World, _ *world.Replica) {
+			time.Sleep(time.Minute)
+			w.Want("exit code of retry-now", w.Command("retry-now", world.Queue).Code, 0)
+		}},
+	}
+
+	for name, ending := range endings {
+		for _, ordering := range []string{"ORDERING=none", "ORDERING=queue"} {
+			runSearch(t, name+", "+ordering, func(w *world.World, app *searchApp) {
+				settings := slices.Concat(atDefaultTimes, soap.settings, []string{ordering, "SHUTDOWN_GRACE=10s"})
+				replicas := map[string]*world.Replica{"first": app.startWithWitness(settings...)}
+				replicas["second"] = w.Start("second", settings...)
+
+				app.lockOnce(ending.reply, lastCoveredCommit)
+				w.Publish("late", "late", "late")
+				request := w.AwaitRequest("late", 1)
+
+				time.Sleep(15 * time.Second)
+				if ending.meanwhile != nil {
+					ending.meanwhile(w, replicas[request.Replica])
+				}
+				time.Sleep(time.Until(request.At.Add(lastCoveredCommit + 30*time.Second)))
+
+				w.Want("requests", len(w.Requests("late")), 1)
+				app.wantExact("late")
+			})
+		}
+	}
+}
+
+func pauseFor(r *world.Replica, duration time.Duration) {
+	r.SetPaused(true)
+	time.Sleep(duration)
+	r.SetPaused(false)
+}
+
+// The manual states these times. No resend comes before the request's deadline.
+func TestHowLongAnUnknownOutcomeHoldsAnOrderedQueue(t *testing.T) {
+	const never = time.Hour
+	hangs := world.Reply{Hang: true}
+
+	for name, c := range map[string]struct {
+		reply       world.Reply
+		commitAfter time.Duration
+		settings    []string
+		requests    int
+		held        string
+	}{
+		"slow, and saved by the deadline": {hangs, 55 * time.Second, nil, 1, "61s..63s"},
+		"slow, and saved later":           {hangs, 90 * time.Second, nil, 1, "241s..243s"},
+		"slow, and never saved":           {hangs, never, nil, 2, "241s..243s"},
+		"a prompt error":                  {world.Reply{Status: 504, Delay: 9 * time.Second}, never, nil, 2, "61s..63s"},
+		"a short timeout":                 {hangs, never, []string{"FORWARD_TIMEOUT=5s"}, 2, "21s..23s"},
+		"a long timeout":                  {hangs, never, []string{"FORWARD_TIMEOUT=2m"}, 2, "301s..303s"},
+		"a longer backoff":                {hangs, never, []string{"RETRY_BACKOFF=5m"}, 2, "300s..361s"},
+	} {
+		runSearch(t, name, func(w *world.World, app *searchApp) {
+			app.startWithWitness(slices.Concat(atDefaultTimes, c.settings, []string{"ORDERING=queue"})...)
+			app.lockOnce(c.reply, c.commitAfter)
+			w.Publish("late", "good")
+			time.Sleep(365 * time.Second)
+
+			w.WantDuration("the wait of the next message", w.AwaitRequest("good", 1).At.Sub(w.Requests("late")[0].At), c.held)
+			w.Want("requests", len(w.Requests("late")), c.requests)
+			app.wantExact("late", "good")
+		})
+	}
+}
+
+func TestASlowRequestWhoseWorkIsSavedEndsAtItsDeadline(t *testing.T) {
+	for name, settings := range map[string][]string{"through a wait queue": nil, "at a rate": {"FORWARD_RATE=2"}} {
+		runSearch(t, name, func(w *world.World, app *searchApp) {
+			r := app.startWithWitness(slices.Concat(atDefaultTimes, settings)...)
+			app.lockOnce(world.Reply{Status: http.StatusGatewayTimeout, Delay: 12 * time.Second}, 50*time.Second)
+			w.Publish("late")
+			time.Sleep(70 * time.Second)
+
+			app.wantExact("late")
+			r.WantMetric(`rabbitonce_duplicates_total`, 0)
+		})
+	}
+}
+
+func TestOnlyASearchLengthensTheWaitAfterASlowRequest(t *testing.T) {
+	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		w.Script("a", world.Reply{Hang: true}, world.Reply{Status: http.StatusNoContent})
+		w.Start("first")
+		w.Publish("a")
+		time.Sleep(70 * time.Second)
+
+		w.WantRequests("a #1 unanswered", "a #2 flagged 204 +61s..63s")
+	})
+}

@@ -1,0 +1,41 @@
+package delivery
+
+import (
+	"errors"
+
+	"rabbitonce/dedup"
+	"rabbitonce/forward"
+	"rabbitonce/proxy/pipeline/internal/message"
+)
+
+// An operator may correct a dead letter despite an unknown outcome, if a search has not found its work. The original can
+// still commit, so the edit leaves the dead record in place: it stops the original's duplicates, and makes the correction
+// search before it is sent. The correction reopens that record as a redrive does, although its body differs.
+
+var errOriginalFound = errors.New("the correction was not sent, because the search has found the original's work: " +
+	"correct it in the service, then mark this as done")
+
+// foundOwnDeadRecord reports whether the message is a correction, and conflicts only with its own dead letter.
+func (c *claimer) foundOwnDeadRecord() bool {
+	a := c.attempt
+	record := a.Claim.Record
+
+	isOwnDeadRecord := record.State == dedup.StateDead && record.DeadID == a.Message.DeadID()
+	return a.Claim.Verdict == dedup.Conflict && isOwnDeadRecord && a.Message.IsCorrection() && a.deliverer.Cfg.Forward.Searches()
+}
+
+// isUnsentCorrection reports whether the message is a correction for which no request can have been made. Work that a
+// search finds is then the original's.
+func (l *lookup) isUnsentCorrection() bool {
+	a := l.attempt
+	return a.Message.IsCorrection() && a.Claim.Record.Attempts == 1 // a redrive resets that count
+}
+
+// afterOriginalFound dead-letters a correction that has come too late. An ack would drop it unnoticed.
+func (l *lookup) afterOriginalFound() message.Next {
+	a := l.attempt
+	a.Message.InDoubt = true // keeps the record, even if the original's has expired
+
+	unsent := forward.Result{Outcome: forward.Reject, Err: errOriginalFound}
+	return a.Recorder.deadLetter(dedup.ReasonUnknownOutcome, &unsent)
+}
