@@ -15,6 +15,7 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /out/rabbitonce .
+RUN cp "$(go env GOROOT)/lib/time/zoneinfo.zip" /out/ && chmod 0444 /out/zoneinfo.zip
 RUN mkdir /out/bin && ln -s /rabbitonce /out/bin/rabbitonce
 
 FROM scratch
@@ -27,6 +28,8 @@ LABEL org.opencontainers.image.title="rabbitonce" \
       org.opencontainers.image.revision="$REVISION"
 # Public certificate authorities, for amqps, rediss and https with certificates of no private CA.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
+# Time zones, for local dates in jq programs. Not in /usr/share/zoneinfo, where TZ would change the log's times too.
+COPY --from=build /out/zoneinfo.zip /usr/share/rabbitonce/zoneinfo.zip
 COPY --from=build /out/rabbitonce /rabbitonce
 # A link on the default PATH, so that a suggested command works after `kubectl exec POD --`.
 COPY --from=build /out/bin/ /usr/local/bin/

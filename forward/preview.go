@@ -19,7 +19,7 @@ func (c *Client) PreviewBody(ctx context.Context, r *Request) ([]byte, error) {
 	}
 
 	p := &post{client: c, request: r, headers: masked}
-	_, err := p.buildBody(ctx, c.config.Timeout)
+	err := p.buildBody(ctx, c.config.Timeout)
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -10,35 +11,43 @@ import (
 
 // bodyProgram is a BodyTemplate that computes. It needs much more memory than its message, and may leave the mark out.
 type bodyProgram interface {
-	BeginTurn(ctx context.Context, size int, maxWait time.Duration) error
-	EndTurn(size int)
+	// RenderInTurn is Render, after a wait for the program's turn that ends at latestStart.
+	RenderInTurn(ctx context.Context, latestStart time.Time, buffer, message []byte, valueOf func(string) string) ([]byte, error)
 }
 
-// buildBody is renderBody, after any wait for a program's turn. With an error, it returns the request's outcome.
-// The wait comes out of the request's time, because the claim's deadline is fixed.
-func (p *post) buildBody(ctx context.Context, timeout time.Duration) (ifFailed Outcome, err error) {
-	if p.client.config.Template == nil {
-		return Reject, nil
+// outcomeError is the error of a body that may be built later.
+type outcomeError interface {
+	error
+	Outcome() Outcome
+}
+
+// outcomeOfBodyError returns the outcome of a request whose body was not built.
+func outcomeOfBodyError(err error) Outcome {
+	if postponed, ok := errors.AsType[outcomeError](err); ok {
+		return postponed.Outcome()
+	}
+	return Reject
+}
+
+// buildBody replaces p.request with a copy whose body comes from the template, if there is one.
+// A program's wait for its turn comes out of the request's time, because the claim's deadline is fixed.
+func (p *post) buildBody(ctx context.Context, timeout time.Duration) error {
+	template := p.client.config.Template
+	if template == nil {
+		return nil
 	}
 
-	program, isProgram := p.client.config.Template.(bodyProgram)
+	program, isProgram := template.(bodyProgram)
 	if !isProgram {
-		return Reject, p.renderBody(p.bodyValue)
+		return p.useBody(template.Render(p.bodyBuffer, p.request.Body, p.bodyValue))
 	}
 
 	latestStart := p.deadline.Add(timeout/10 - timeout) // a wait for the login has used the same tenth
-	size := len(p.request.Body)
-	err = program.BeginTurn(ctx, size, time.Until(latestStart))
+	err := p.useBody(program.RenderInTurn(ctx, latestStart, p.bodyBuffer, p.request.Body, p.programValue))
 	if err != nil {
-		return Unreachable, err
+		return err
 	}
-	defer program.EndTurn(size)
-
-	err = p.renderBody(p.programValue)
-	if err != nil {
-		return Reject, err
-	}
-	return Reject, p.checkMark()
+	return p.checkMark()
 }
 
 // programValue adds the one placeholder that only programs have.

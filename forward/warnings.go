@@ -39,6 +39,7 @@ type warnings struct {
 	warnedHeaderCase  atomic.Bool
 	warnedSpringBatch atomic.Bool
 	warnedEnvelope    atomic.Bool
+	warnedFormSize    atomic.Bool
 }
 
 // SetLogger makes the client warn of likely mistakes in its settings, and of suspicious answers. Call it before the
@@ -92,6 +93,23 @@ func (w *warnings) checkSpringBatch(r *Request) {
 		w.board.Warn("a message is a Spring batch: it is sent as one request, with one ID",
 			"hint", "publish with RabbitTemplate instead of BatchingRabbitTemplate, "+
 				"or split the body: each part follows its length in 4 bytes")
+	}
+}
+
+// checkFormSize warns of a built form with more fields than PHP reads by default. PHP drops the rest, and runs the script.
+func (w *warnings) checkFormSize(contentType string, body []byte) {
+	const maxFields = 1000
+
+	if contentType != "application/x-www-form-urlencoded" || w.warnedFormSize.Load() {
+		return
+	}
+
+	fields := bytes.Count(body, []byte("&")) + 1
+	if fields > maxFields {
+		w.warnedFormSize.Store(true)
+		w.board.Warn("a form has over 1,000 fields: the service may drop the rest",
+			"fields", fields,
+			"hint", "raise the service's limit, which is max_input_vars in PHP, or send JSON")
 	}
 }
 

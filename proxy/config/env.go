@@ -22,6 +22,7 @@ type environment struct {
 
 	problems []string
 	warnings []string
+	notes    []string
 }
 
 func newEnvironment(environ []string) *environment {

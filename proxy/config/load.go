@@ -64,6 +64,7 @@ func Parse(environ []string) (*Config, []string) {
 	cfg.checkUnknownVariables(env, queueByPrefix)
 
 	cfg.Warnings = append(cfg.Warnings, env.warnings...)
+	cfg.Notes = append(cfg.Notes, env.notes...)
 	cfg.Notes = append(cfg.Notes, slices.Sorted(maps.Values(env.emptyFiles))...)
 	return cfg, env.problems
 }

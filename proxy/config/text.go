@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+
+	"rabbitonce/proxy/internal/base/jq"
 )
 
 // This file turns a variable or its file into a value, and deals with what editors, shells and YAML add to it.
@@ -34,6 +36,10 @@ func (e *environment) readVariable(name string) (value string, found bool) {
 			e.problem(name, "the value is in quotes: remove them. If they are part of the text, "+
 				"add the character before or after them, or use %s_FILE", name)
 		}
+	case set && inQuotes(value) && takesTemplate.MatchString(name) && jq.IsProgram(value[1:]):
+		e.problem(name, "the program is in quotes, which `docker run --env-file` and `env $(cat FILE)` keep: "+
+			"save it without them in a file, and name that in %s_FILE", name)
+		value = value[1 : len(value)-1] // so that the quotes cause no further problem
 	case set && inQuotes(value) && !isCredential(name): // quotes may be part of a password
 		e.problem(name, "the value is in quotes: remove them (unlike a shell, "+
 			"`docker run --env-file` and `env $(cat FILE)` keep them)")

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"rabbitonce/proxy/internal/base/jq"
 )
 
 // valueScanner reads the right side of one assignment.
@@ -216,9 +218,17 @@ func (v *valueScanner) scanEscape() {
 	escaped := escape[1:]
 	deliberate := v.exported || strings.ContainsAny(escaped, ` "'$#`)
 	if !deliberate {
-		v.warn("a backslash is dropped, as by systemd and a shell: put the value in single quotes to keep it")
+		v.warn("a backslash is dropped, as by systemd and a shell: " + v.backslashRemedy())
 	}
 	v.text.WriteString(escaped)
+}
+
+// backslashRemedy does not advise quotes for a jq program, because Docker would keep them.
+func (v *valueScanner) backslashRemedy() string {
+	if jq.IsProgram(v.text.String()) {
+		return "save the program in a file, and name that in " + v.name + "_FILE"
+	}
+	return "put the value in single quotes to keep it"
 }
 
 // scanQuotedEscape reads a backslash within double quotes, and the byte after it. An unknown escape is kept as it is.

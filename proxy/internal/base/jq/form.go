@@ -55,6 +55,10 @@ func (w *writer) formObject(object map[string]any, path []string) error {
 // formList repeats the name for plain values, and numbers the items of any other list.
 func (w *writer) formList(list []any, path []string) error {
 	isNumbered := slices.ContainsFunc(list, isContainer)
+	if isNumbered { // the number fills a key's []: with both, PHP would begin an item for each field
+		last := len(path) - 1
+		path = append(path[:last:last], strings.TrimSuffix(path[last], "[]"))
+	}
 
 	for i, item := range list {
 		itemPath := path
@@ -71,19 +75,27 @@ func (w *writer) formList(list []any, path []string) error {
 }
 
 func (w *writer) formField(value any, path []string) error {
-	name := path[0]
-	if len(path) > 1 {
-		name += "[" + strings.Join(path[1:], "][") + "]"
-	}
-
 	if len(w.body) > 0 {
 		w.raw("&")
 	}
-	err := w.escaped(name)
+	err := w.escaped(fieldName(path))
 	if err != nil {
 		return err
 	}
 
 	w.raw("=")
 	return w.plain(value)
+}
+
+// fieldName joins the parts of a name. The brackets that end a key follow its own, as in order[skus][].
+func fieldName(path []string) string {
+	name := path[0]
+	for _, key := range path[1:] {
+		end := len(key)
+		if strings.HasSuffix(key, "[]") {
+			end = strings.IndexByte(key, '[')
+		}
+		name += "[" + key[:end] + "]" + key[end:]
+	}
+	return name
 }

@@ -40,7 +40,7 @@ var (
 // addGuards rewrites a program so that it fails where jq would go on with a wrong value. It returns the functions that
 // the program then needs.
 func addGuards(query *gojq.Query, own literals) ([]gojq.CompilerOption, error) {
-	definitions, err := gojq.Parse(prelude)
+	definitions, err := gojq.Parse(datePrelude + prelude)
 	if err != nil {
 		return nil, err
 	}
@@ -184,7 +184,7 @@ func exactDigits(number float64) (string, error) {
 func strictFromJSON(value any, _ []any) any {
 	text, isText := value.(string)
 	if !isText {
-		return quotableError("fromjson needs a text, but got " + gojq.TypeOf(value))
+		return quotableError("fromjson needs a text, but got: " + gojq.TypeOf(value))
 	}
 
 	decoded, err := decode([]byte(text))

@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // private stands for what no error may quote.
@@ -60,6 +63,11 @@ func TestAProgramBuildsItsBody(t *testing.T) {
 		{`jq:[until(. == 30000; .+1), ([range(15000)] | .[] |= (.//0) | walk(.) | [limit(15000; .[])] | length)]`, `0`, `[30000,15000]`},
 		{`jq-form:.`, `{"l":[{"s":"a&b"},1],"t":[true,1e+2],"e":[]}`, `l%5B0%5D%5Bs%5D=a%26b&l%5B1%5D=1&t=true&t=1e%2B2`},
 		{`jq-form:{"t[]":.}`, `[1,2]`, `t%5B%5D=1&t%5B%5D=2`},
+		{
+			`jq-form:{o:{"t[]":., u:., v:[{"w[x][]":1}]}}`, `[1,2]`,
+			`o%5Bt%5D%5B%5D=1&o%5Bt%5D%5B%5D=2&o%5Bu%5D=1&o%5Bu%5D=2&o%5Bv%5D%5B0%5D%5Bw%5D%5Bx%5D%5B%5D=1`,
+		},
+		{`jq-form:{"l[]":[{a:1}], o:{"a[b]":2}}`, `0`, `l%5B0%5D%5Ba%5D=1&o%5Ba%5Bb%5D%5D=2`},
 		{`jq-xml:["s:a",{$mark,x,"y:z":1},["b"],.x,1]`, `{"x":"<"}`, `<s:a mark="ro1" x="&lt;" y:z="1"><b></b>&lt;1</s:a>`},
 		{`jq-xml:def e($n): [$n,.]; ["Größe"] + map(e("b"))`, `[1,2]`, `<Größe><b>1</b><b>2</b></Größe>`},
 		{`jq-xml:["a", ({b,c} | to_entries[] | [.key,.value])]`, `{"b":1,"c":2}`, `<a><b>1</b><c>2</c></a>`},
@@ -85,8 +93,7 @@ func TestAFaultyProgramIsRefusedWithoutQuotingIt(t *testing.T) {
 		`jq:{a:1,"a":2}`:              `key "a" twice`,
 		`jq:{$id,id}`:                 `key "id" twice`,
 		`jq:["\(now)"]`:               "uses now",
-		`jq:def f: localtime; [1]`:    "uses localtime",
-		`jq:[strflocaltime("%F")]`:    "uses strflocaltime",
+		`jq:def f: now; [1]`:          "uses now",
 		`jq:env`:                      "uses env",
 		`jq:[$ENV.HOME]`:              "uses $ENV",
 		`jq:{$ENV}`:                   "uses $ENV",
@@ -228,12 +235,17 @@ func TestSlowStepsEndARunButOneSuspensionDoesNot(t *testing.T) {
 			stepAfter(100 * time.Millisecond)
 		}
 		wantError(t, "slow steps", limit.Err(), "more than 10s")
+
+		err := parse(t, `jq:.`).explain(limit.Err(), nil, nil)
+		postponed, _ := errors.AsType[*postponedError](err)
+		must.Equal(t, "the outcome", forward.Fail, postponed.Outcome())
 	})
 }
 
 func TestOnlyFixedValuesAreSecrets(t *testing.T) {
 	for setting, want := range map[string][]string{
 		`jq:{"key":["admin", 123456], other:"Bearer \(.["field"])"}`:                 {"123456", "Bearer", "admin"},
+		`jq:[.a // error("missing"), "k-1"]`:                                         {"k-1"},
 		`jq-xml:["s:Envelope",{"xmlns:s":"urn:a",key:"k-1"},["password","hunter2"]]`: {"hunter2", "k-1"},
 	} {
 		if diff := cmp.Diff(want, parse(t, setting).Secrets()); diff != "" {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/itchyny/gojq"
 
+	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/base/bodytemplate"
 )
 
@@ -27,11 +28,18 @@ const (
 	// maxCalls limits the calls that have not returned. Endless recursion would take over 100 MiB before maxSteps.
 	maxCalls = 10_000
 	// maxTime ends a loop whose steps get ever slower, such as one that appends to a list. It could take an hour.
+	// A busy machine can reach it too, so it does not reject the message.
 	maxTime = 10 * time.Second
 
 	// checkInterval is the number of steps between two checks of the limits.
 	checkInterval = 1000
 )
+
+// ErrTooSlow says that a run has used up its seconds. That is a failed attempt.
+var ErrTooSlow error = &postponedError{
+	text:    "the program needs more than " + maxTime.String() + ": give rabbitonce more CPU, or look for a loop whose steps get ever slower",
+	outcome: forward.Fail,
+}
 
 // runLimit ends a run at a limit. gojq calls Done before each instruction, and no try can catch the end of its context.
 type runLimit struct {
@@ -40,6 +48,7 @@ type runLimit struct {
 	steps     int
 	elapsed   time.Duration
 	checkedAt time.Time
+	memory    memoryLimit // the zero value is none
 	err       error
 }
 
@@ -48,6 +57,9 @@ func (l *runLimit) Done() <-chan struct{} {
 	if l.steps%checkInterval == 0 {
 		l.noteTime()
 		l.err = l.check()
+	}
+	if l.steps == l.memory.nextStep && l.err == nil {
+		l.err = l.memory.check(l.run)
 	}
 	if l.err == nil {
 		return nil
@@ -60,7 +72,7 @@ func (l *runLimit) Done() <-chan struct{} {
 
 func (l *runLimit) Err() error { return l.err }
 
-// noteTime counts only a part of a long gap, so that a suspended process does not reject a sound message.
+// noteTime counts only a part of a long gap, so that a suspended process does not fail a sound message.
 func (l *runLimit) noteTime() {
 	now := time.Now()
 	if !l.checkedAt.IsZero() {
@@ -77,11 +89,11 @@ func (l *runLimit) check() error {
 	case callDepth(l.run) > maxCalls:
 		limit = fmt.Sprintf("%d nested calls", maxCalls)
 	case l.elapsed > maxTime:
-		limit = maxTime.String()
+		return ErrTooSlow
 	default:
 		return nil
 	}
-	return quotableError("it needs more than " + limit + ": look for a loop or a recursion that does not end")
+	return runError("it needs more than " + limit + ": look for a loop or a recursion that does not end")
 }
 
 // callDepth returns the greatest size that a run's call stack has had. gojq has no method for it, so a test guards

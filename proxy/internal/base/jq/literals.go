@@ -7,18 +7,20 @@ import (
 	"github.com/itchyny/gojq"
 )
 
-// literals recognises the texts that are written in a program, by their place in memory. gojq passes a text on without
+// literals recognises the texts that are written in a program, by their address in memory. gojq passes a text on without
 // copying it, so an equal text from a message is never mistaken for one, however its list was sliced or rebuilt.
-type literals map[place]literal
+//
+// The syntax tree cannot replace this: a name may reach its element through a variable, a function or to_entries.
+type literals map[address]literal
 
-type place struct {
+type address struct {
 	start  *byte
 	length int
 }
 
 type literal struct{ isXMLName bool }
 
-func placeOf(text string) place { return place{unsafe.StringData(text), len(text)} }
+func addressOf(text string) address { return address{unsafe.StringData(text), len(text)} }
 
 // markLiterals gives each text and key of a program memory of its own, since Go shares that of one-byte strings.
 func markLiterals(query *gojq.Query) literals {
@@ -41,13 +43,13 @@ func markLiterals(query *gojq.Query) literals {
 
 func (l literals) add(text string) {
 	if text != "" {
-		l[placeOf(text)] = literal{isXMLName: xmlName.MatchString(text)}
+		l[addressOf(text)] = literal{isXMLName: xmlName.MatchString(text)}
 	}
 }
 
 func (l literals) has(text string) bool {
-	_, found := l[placeOf(text)]
+	_, found := l[addressOf(text)]
 	return found
 }
 
-func (l literals) hasXMLName(text string) bool { return l[placeOf(text)].isXMLName }
+func (l literals) hasXMLName(text string) bool { return l[addressOf(text)].isXMLName }

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/itchyny/gojq"
@@ -49,12 +50,20 @@ var formats = map[string]*format{
 
 // Program is a compiled jq:, jq-form: or jq-xml:. It is safe for concurrent use.
 type Program struct {
+	setting   string
 	code      *gojq.Code
 	format    *format
 	variables []variable // those that the program uses
 	literals  literals
 	secrets   []string
 	turns     *Turns
+
+	needsZone bool
+	zone      *time.Location
+
+	rangePlaces []string // where it calls range
+	warnings    []string
+	differences []string
 }
 
 // IsProgram reports whether a setting begins with one of the three prefixes.
@@ -83,8 +92,10 @@ func Parse(setting string) (*Program, error) {
 		return nil, err
 	}
 
-	p := &Program{format: formats[prefix], turns: NewTurns()}
+	p := &Program{setting: setting, format: formats[prefix], turns: NewTurns()}
 	p.secrets = secretsOf(query, prefix == xmlPrefix)
+	p.needsZone = calls(query, "localtime", "strflocaltime")
+	p.review(query)
 	p.literals = markLiterals(query)
 
 	if err := p.compile(query); err != nil {
@@ -100,6 +111,7 @@ func (p *Program) compile(query *gojq.Query) error {
 	if err != nil {
 		return err
 	}
+	options = append(options, p.dateFunctions()...)
 
 	var names []string
 	for {

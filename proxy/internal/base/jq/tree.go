@@ -13,7 +13,7 @@ import (
 
 var (
 	// unsteadyNames could differ between two attempts, or end a run silently.
-	unsteadyNames = []string{"now", "localtime", "strflocaltime", "env", "$ENV", "input", "inputs", "modulemeta", "halt", "halt_error"}
+	unsteadyNames = []string{"now", "env", "$ENV", "input", "inputs", "modulemeta", "halt", "halt_error"}
 	// stringFormats are those of gojq, which notices another one only when it runs.
 	stringFormats = []string{"@text", "@json", "@html", "@uri", "@urid", "@csv", "@tsv", "@sh", "@base64", "@base64d"}
 )
@@ -38,6 +38,14 @@ func appendNodes(nodes []any, node reflect.Value) []any {
 		}
 	}
 	return nodes
+}
+
+// calls reports whether a program calls a function with one of these names.
+func calls(query *gojq.Query, names ...string) bool {
+	return slices.ContainsFunc(nodesOf(query), func(node any) bool {
+		function, isCall := node.(*gojq.Func)
+		return isCall && slices.Contains(names, function.Name)
+	})
 }
 
 // checkTree refuses the mistakes that the compiler accepts.
@@ -109,8 +117,8 @@ func fixedKey(member *gojq.ObjectKeyVal) string {
 	return name
 }
 
-// secretsOf returns the fixed texts and numbers of a program. Keys, element names and namespaces are no secrets, and
-// hiding them would make the service's errors unreadable.
+// secretsOf returns the fixed texts and numbers of a program. Keys, element names, namespaces and the text of
+// error("...") are no secrets, and hiding them would make the service's errors unreadable.
 func secretsOf(query *gojq.Query, isXML bool) (secrets []string) {
 	public := map[*gojq.Term]bool{}
 
@@ -122,6 +130,10 @@ func secretsOf(query *gojq.Query, isXML bool) (secrets []string) {
 			public[firstTerm(node.Val)] = isXML && strings.HasPrefix(fixedKey(node), "xmlns")
 		case *gojq.Index:
 			public[firstTerm(node.Start)] = true
+		case *gojq.Func:
+			if node.Name == "error" && len(node.Args) == 1 {
+				public[firstTerm(node.Args[0])] = true
+			}
 		case *gojq.Term:
 			if value := fixedValue(node); value != "" && !public[node] {
 				secrets = append(secrets, value)

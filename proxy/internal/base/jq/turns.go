@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/semaphore"
+
+	"rabbitonce/forward"
 )
 
 const (
@@ -16,7 +18,7 @@ const (
 )
 
 // ErrNoTurn says that other messages have kept a program waiting. Neither the message nor the service is at fault.
-var ErrNoTurn = errors.New("the jq program of FORWARD_BODY is busy with other messages")
+var ErrNoTurn error = &postponedError{text: "the jq program is busy with other messages", outcome: forward.Unreachable}
 
 // Turns limits the memory that the programs of a process take together.
 type Turns struct {
@@ -30,6 +32,33 @@ func NewTurns() *Turns {
 
 // Share makes the program take turns with others. Call it before the first use.
 func (p *Program) Share(turns *Turns) { p.turns = turns }
+
+// RenderInTurn is Render, after a wait for the program's turn that ends at latestStart. A small message from which range
+// builds much starts over as a large one.
+func (p *Program) RenderInTurn(
+	ctx context.Context, latestStart time.Time, buffer, message []byte, valueOf func(placeholder string) string,
+) ([]byte, error) {
+	renderAs := func(size, memory int) ([]byte, error) {
+		err := p.BeginTurn(ctx, size, time.Until(latestStart))
+		if err != nil {
+			return nil, err
+		}
+		defer p.EndTurn(size)
+
+		return p.render(buffer, message, valueOf, memory)
+	}
+
+	if len(message) <= largeMessage {
+		body, err := renderAs(len(message), smallMemory(len(message)))
+		if !errors.Is(err, errTooMuchMemory) {
+			return body, err
+		}
+	}
+	return renderAs(MaxMessage, maxMemory)
+}
+
+// smallMemory returns what range may build in the turn of a small message.
+func smallMemory(size int) int { return 256<<10 + 100*size }
 
 // BeginTurn waits until the program may run for a message of this size. Unless it returns ErrNoTurn, call EndTurn.
 func (p *Program) BeginTurn(ctx context.Context, size int, maxWait time.Duration) error {

@@ -1,4 +1,7 @@
 // Package jsonscan steps through JSON without copying it. The text must have passed id.ParseDocument.
+//
+// dedup/id has a scanner of its own. That library may not import proxy, and to share its scanner it would have to
+// export it for good, although it panics on JSON that was not validated.
 package jsonscan
 
 import "bytes"

@@ -10,6 +10,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -76,6 +78,38 @@ func TestImageBesideAService(t *testing.T) {
 	}
 	if n := service.Journal.Count(); n != messages {
 		t.Errorf("%d POSTs of %d messages", n, messages)
+	}
+}
+
+// Catches: an image without zone data; an unknown zone that becomes UTC; zone data that changes the log's times.
+func TestAProgramHasItsTimeZoneInTheImage(t *testing.T) {
+	bundle := t.TempDir()
+	image := unpack(t, os.Getenv("IMAGE"), filepath.Join(bundle, "rootfs"))
+
+	runInZone := func(zone string, args ...string) (string, error) {
+		command := image
+		command.Entrypoint = slices.Concat(image.Entrypoint, args)
+		must.Succeed(t, os.RemoveAll(filepath.Join(bundle, "config.json")))
+		writeSpec(t, bundle, command, []string{
+			"TZ=" + zone, "LOG_FORMAT=json", `FORWARD_BODY=jq:[.placedAt | fromdate | strflocaltime("%F %T")]`,
+		})
+
+		container := exec.CommandContext(t.Context(), "runc", "run", "--bundle", bundle, fmt.Sprint("rabbitonce-zone-", os.Getpid()))
+		container.Stdin = strings.NewReader(`{"placedAt": "2026-03-31T22:16:03.000Z"}`)
+		output, err := container.CombinedOutput()
+		return string(output), err
+	}
+
+	output, err := runInZone("Europe/Rome", "preview", "orders", "-")
+	must.Contain(t, output, `["2026-04-01 00:16:03"]`)
+	must.Succeed(t, err)
+
+	output, err = runInZone("Europe/Atlantis", "preview", "orders", "-")
+	must.Contain(t, fmt.Sprint(output, err), `"Europe/Atlantis" of TZ is unknown`, "exit status 2")
+
+	output, err = runInZone("Europe/Rome", "run") // it logs the settings that it lacks
+	if !regexp.MustCompile(`"time":"[^"]+Z"`).MatchString(output) {
+		t.Errorf("the log has no time in UTC: %v\n%s", err, output)
 	}
 }
 

@@ -58,7 +58,8 @@ func TestImageHoldsOnlyTheBinary(t *testing.T) {
 	if check := strings.Join(stage["HEALTHCHECK"], ""); !strings.HasSuffix(check, `CMD ["/rabbitonce", "healthcheck"]`) {
 		t.Errorf("HEALTHCHECK is %q", check)
 	}
-	must.Contain(t, strings.Join(stage["COPY"], "\n")+"\n", " /etc/ssl/certs/ca-certificates.crt\n", " /rabbitonce\n")
+	must.Contain(t, strings.Join(stage["COPY"], "\n")+"\n", " /etc/ssl/certs/ca-certificates.crt\n", " /rabbitonce\n",
+		" /usr/share/rabbitonce/zoneinfo.zip\n")
 }
 
 // The manifests name no user, and the kubelet can verify runAsNonRoot only for a numeric one.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/internal/dev/kit/fixture"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // denseBody is a list of objects of 8 bytes, each of which takes hundreds of bytes once it is decoded.
@@ -29,6 +30,42 @@ func peakAnonymousMiB(d *fixture.Deployment, r *fixture.Replica) int {
 		return kib
 	}
 	return (kibOf("VmHWM") - kibOf("RssFile") - kibOf("RssShmem")) >> 10
+}
+
+// Catches: a range without a bound; several that each grow to the bound at once.
+func TestBarcodesAsQuantitiesDoNotHarmTheirNeighbours(t *testing.T) {
+	t.Parallel()
+
+	for name, program := range map[string]string{
+		"numbers": `jq:[range(.quantity)]`,
+		"objects": `jq:[range(.quantity) as $i | {sku, number: $i}]`,
+		"texts":   `jq:[range(.quantity) as $i | "\(.note) \($i)"]`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := fixture.NewDeployment(t, slowly)
+			d.WithoutRaceDetector()
+
+			order := `{"sku":"TEA","note":"` + strings.Repeat("x", 2000) + `","quantity":%d}`
+			good := fixture.IDs("good", 8)
+			for _, id := range good {
+				d.PublishMessages(fixture.Text("barcode-"+id, fmt.Sprintf(order, 4006381333931)), fixture.Text(id, fmt.Sprintf(order, 3)))
+			}
+
+			r := d.Start(fixture.Env{
+				"GOMEMLIMIT": "57MiB", "FORWARD_TIMEOUT": "60s", "PREFETCH": "16", "FORWARD_CONCURRENCY": "16", "FORWARD_BODY": program,
+			})
+			d.Answered(good...)
+			for _, deadLetter := range d.Take(d.Dead, len(good)) {
+				must.Contain(t, deadLetter.MessageId+fmt.Sprint(deadLetter.Headers), "barcode-", "rejected", "range")
+			}
+
+			peak := peakAnonymousMiB(d, r)
+			t.Logf("peak: %d MiB", peak)
+			if peak >= 64 {
+				t.Error("want less than 64 MiB")
+			}
+		})
+	}
 }
 
 // Catches: programs for large messages that run side by side; many at once just below that size.

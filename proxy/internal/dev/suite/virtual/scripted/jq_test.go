@@ -1,9 +1,11 @@
 package scripted
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -55,6 +57,8 @@ func TestAMessageThatAProgramCannotUseIsDeadLetteredUnsent(t *testing.T) {
 		"an empty message": {`jq:[.]`, ``, "no JSON"},
 		"a large message":  {`jq:[1]`, jsonStringOf(256<<10 + 1), "at most 262144"},
 		"a large body":     {`jq:[.,.,.,.]`, jsonStringOf(256 << 10), "at most 1048576"},
+		"a wrong name":     {`jq:[if . == 1 then 1 else .qty | tonumber end]`, `{"a":"private"}`, "near line 1, column 34, after .qty"},
+		"a barcode":        {`jq:[range(.) | {a: .}]`, `4006381333931`, "range gets at line 1, column 5"},
 		"an endless loop":  {`jq:[until(.==1; .)?]`, `2`, "5000000 steps"},
 	} {
 		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
@@ -145,6 +149,51 @@ func TestALargeMessageWaitsForItsTurnWithoutUsingAnAttempt(t *testing.T) {
 			w.WantLogged(0, "waiting", "part=service")
 		})
 	}
+}
+
+// starvedProgram runs out of seconds once. In virtual time, a real program takes none.
+type starvedProgram struct {
+	*jq.Program
+	starved atomic.Bool
+}
+
+func (p *starvedProgram) RenderInTurn(
+	ctx context.Context, latestStart time.Time, buffer, message []byte, valueOf func(string) string,
+) ([]byte, error) {
+	if !p.starved.Swap(true) {
+		return nil, jq.ErrTooSlow
+	}
+	return p.Program.RenderInTurn(ctx, latestStart, buffer, message, valueOf)
+}
+
+func TestAProgramThatRunsOutOfSecondsIsRetried(t *testing.T) {
+	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		w.StartAdjusted("first", func(cfg *config.Config) {
+			program, _ := cfg.Queues[0].Forward.Template.(*jq.Program)
+			cfg.Queues[0].Forward.Template = &starvedProgram{Program: program}
+		}, "FORWARD_BODY=jq:[.]", "FORWARD_ON_UNKNOWN=deadletter")
+
+		w.PublishTo(world.Queue, jqMessage("a", "1"))
+		time.Sleep(time.Minute)
+
+		w.WantRequests("a #2 200")
+		w.WantFinished()
+	})
+}
+
+func TestOnlyAFormWithOverAThousandFieldsCausesAWarning(t *testing.T) {
+	const warning = "a form has over 1,000 fields: the service may drop the rest"
+
+	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		w.Start("first", `FORWARD_BODY=jq-form:{"a[]": [range(.) | "&"]}`)
+
+		deliver(w, jqMessage("a", "1000"))
+		w.WantLogged(0, warning)
+
+		deliver(w, jqMessage("b", "1001"), jqMessage("c", "1001"))
+		w.WantLogged(1, warning)
+		w.WantOnce("a", "b", "c")
+	})
 }
 
 func TestTheAnswerToAProgramsBodyBecomesTheReply(t *testing.T) {

@@ -24,6 +24,7 @@ foreach (array_filter(explode(',', $_GET['do'] ?? '')) as $step) {
         case 'hold': while (!file_exists(__DIR__ . '/release')) usleep(10000); break;
         case 'finish': fastcgi_finish_request(); break;
         case 'digest': echo md5(file_get_contents('php://input')); break;
+        case 'form': echo json_encode($_POST); break;
         case 'server': echo json_encode($_SERVER + ['form' => $_POST['a'] ?? '', 'precision' => ini_get('precision')]); break;
         default: throw new Exception("no step $name");
     }
