@@ -71,7 +71,7 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 	}
 	if options.dryRequest {
 		findings = append(findings, checkHealthNeedsLogin(ctx, subject, client, cfg)...)
-		findings = append(findings, checkNulls(ctx, subject, client, &queue, options.dryBody)...)
+		findings = append(findings, checkBody(ctx, subject, &queue, options.dryBody)...)
 		findings = append(findings, checkSampleIsMissing(ctx, subject, client, &queue, options.dryBody)...)
 		findings = append(findings, checkDryRequest(ctx, subject, client, &queue, options.dryBody, spaced)...)
 	}

@@ -16,11 +16,17 @@ func previewOf(t *testing.T, message string, settings []string, flags ...string)
 	t.Helper()
 
 	environ := []string{"QUEUES=orders", "RABBITMQ_URL=amqp://broker.invalid/", "DEDUP_STORE=memory", "FORWARD_URL=http://shop.invalid/"}
+	return previewWithOnly(t, message, slices.Concat(environ, settings), flags...)
+}
+
+func previewWithOnly(t *testing.T, message string, environ []string, flags ...string) (code int, body, notes string) {
+	t.Helper()
+
 	file := writeFile(t, filepath.Join(t.TempDir(), "order.json"), message)
 	args := append([]string{"preview", "orders", file}, flags...)
 
 	var stdout, stderr strings.Builder
-	code = Execute(t.Context(), "test", args, slices.Concat(environ, settings), &stdout, &stderr)
+	code = Execute(t.Context(), "test", args, environ, &stdout, &stderr)
 	return code, strings.TrimSuffix(stdout.String(), "\n"), stderr.String()
 }
 
@@ -62,6 +68,84 @@ func TestPreviewSaysWhatIsWrong(t *testing.T) {
 		must.Omit(t, notes, "hunter2")
 		must.Equal(t, "the exit code for "+settings, want.code, code)
 	}
+}
+
+func TestPreviewNeedsOnlyTheSettingsThatBuildTheBody(t *testing.T) {
+	for settings, want := range map[string]string{
+		`FORWARD_BODY=jq:{n,$queue}`:                                      `{"n":1,"queue":"orders"}`,
+		`QUEUE_ORDERS_FORWARD_BODY=form:n={json:/n}`:                      `n=1`,
+		`FORWARD_BODY=jq:[$login_token,$headers]`:                         `["***",{}]`,
+		`FORWARD_BODY=json:[{login-token},{request-header:X-Csrf}]`:       `["***","***"]`,
+		`FORWARD_BODY=jq:[.n] REDIS_URL_FILE=/missing FORWARD_TIMEOUT=x`:  `[1]`,
+		`FORWARD_BODY=jq:[.n] QUEUES=orders,b QUEUE_B_FORWARD_BODY=jq:[(`: `[1]`,
+		`FORWARD_BODY=json:/n`:                                            `1`,
+	} {
+		code, body, notes := previewWithOnly(t, `{"n":1}`, strings.Fields(settings))
+
+		must.Equal(t, settings, want, body+notes)
+		must.Equal(t, "the exit code for "+settings, ExitOK, code)
+	}
+
+	code, _, notes := previewWithOnly(t, "{}", []string{"QUEUES=invoices"})
+	must.Contain(t, notes, "is not in QUEUES")
+	must.Equal(t, "the exit code for another queue", ExitUsage, code)
+}
+
+func TestPreviewPrintsTheWarningsOfTheBodyAlone(t *testing.T) {
+	empty := writeFile(t, filepath.Join(t.TempDir(), "empty.jq"), "")
+
+	for setting, want := range map[string]string{
+		"FORWARD_BODY_FILE=" + empty:                               "is empty and counts as unset",
+		"FORWARD_BDOY=jq:.":                                        "did you mean FORWARD_BODY?",
+		`FORWARD_BODY=jq:[.name | gsub("[^\\w ]"; "")]`:            `line 1, column 13, the program has \w`,
+		`FORWARD_BODY=jq:[.name | select(. == 1) | test("(?=a)")]`: "that Go does not know",
+		`FORWARD_BODY=jq:[.address | join(", ")]`:                  "order of their keys' names",
+		`FORWARD_BODY=jq:[.address | join(", ") | tonumber]`:       "order of their keys' names",
+		`FORWARD_BODY=jq-form:{a: [range(1001)]}`:                  "over 1,000 fields",
+	} {
+		const message = `{"name":"Müller","address":{"street":"a","city":"b"}}`
+
+		_, _, notes := previewWithOnly(t, message, []string{setting, "FORWARD_STATUS_DONE=302"})
+		must.Contain(t, notes, want)
+		must.Equal(t, "the warnings in "+notes, 1, strings.Count(notes, "warning: "))
+	}
+
+	_, asJSON, _ := previewWithOnly(t, `"a"`, []string{`FORWARD_BODY=jq:[test("\\b")]`}, "--json")
+	must.Contain(t, asJSON, `"warnings":`, "only ASCII")
+}
+
+func TestPreviewShowsAnErrorWithItsPlaceAndValuesButNoSecret(t *testing.T) {
+	const message = `{"quantity":"two","day":"1 May","user":{"password":"hunter2"}}`
+
+	for program, want := range map[string]string{
+		`jq:[.quantity | tonumber]`:      `near line 1, column 17, after .quantity: tonumber cannot be applied to "two"`,
+		`jq:[.day | fromdate]`:           `but got "1 May"`,
+		`jq:["\(.day) \(.typo)"]`:        "after .typo: a value for a text is null",
+		`jq:[.user.password | tonumber]`: "after .user.password: tonumber cannot be applied to this value",
+		`jq:[.user + 1]`:                 "after .user: cannot add: object and number",
+	} {
+		code, _, notes := previewWithOnly(t, message, []string{"FORWARD_BODY=" + program})
+
+		must.Contain(t, notes, want)
+		must.Omit(t, notes, "hunter2")
+		must.Equal(t, "the exit code for "+program, ExitFailed, code)
+	}
+}
+
+func TestBothMistakesInQuotingAProgramLeadToItsFile(t *testing.T) {
+	const program = `jq:{t: "Order \(.id)"}`
+	folder := t.TempDir()
+
+	_, _, asDocker := previewWithOnly(t, `{"id":7}`, []string{"FORWARD_BODY='" + program + "'"})
+	must.Contain(t, asDocker, "name that in FORWARD_BODY_FILE")
+
+	unquoted := writeFile(t, filepath.Join(folder, "env"), "FORWARD_BODY="+program+"\n")
+	_, _, asSystemd := previewWithOnly(t, `{"id":7}`, nil, "--env-file", unquoted)
+	must.Contain(t, asSystemd, "name that in FORWARD_BODY_FILE")
+
+	file := writeFile(t, filepath.Join(folder, "body.jq"), program+"\n")
+	_, body, notes := previewWithOnly(t, `{"id":7}`, []string{"FORWARD_BODY_FILE=" + file})
+	must.Equal(t, "the output after the remedy", `{"t":"Order 7"}`, body+notes)
 }
 
 func TestPreviewMasksSecrets(t *testing.T) {

@@ -34,6 +34,8 @@ func maskSecretFields(body []byte) []byte {
 	}
 }
 
+func namesSecret(text string) bool { return regexp.MustCompile(secretName).MatchString(text) }
+
 func mask(body []byte, pattern, replacement string) []byte {
 	return regexp.MustCompile(pattern).ReplaceAll(body, []byte("${1}"+replacement))
 }

@@ -3,11 +3,14 @@ package preview
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/jq"
 )
 
 // SampleID stands in for an ID that the sample lacks.
@@ -17,17 +20,12 @@ const SampleID = "sample"
 type Result struct {
 	Body      string   `json:"body"`                 // with *** for what looks like a secret
 	NullPaths []string `json:"null_paths,omitempty"` // see NullPaths
+	Warnings  []string `json:"warnings,omitempty"`   // also with an error
 	HasID     bool     `json:"has_id"`               // DEDUP_ID_FROM has found an ID
 }
 
 // Of builds the body for a sample, with the ID and the mark that such a message would have.
 func Of(ctx context.Context, queue *config.Queue, sample id.Envelope) (Result, error) {
-	client, err := forward.New(queue.Forward, queue.Name)
-	if err != nil {
-		return Result{}, err
-	}
-	defer client.Close()
-
 	messageID, hasID := queue.Dedup.IDFrom.Identify(sample)
 	if !hasID {
 		messageID = id.ID{Value: SampleID}
@@ -38,7 +36,7 @@ func Of(ctx context.Context, queue *config.Queue, sample id.Envelope) (Result, e
 		return Result{}, deadLettered(err)
 	}
 
-	body, err := client.PreviewBody(ctx, &forward.Request{
+	built, err := Build(ctx, queue, &forward.Request{
 		Queue:          queue.Name,
 		Exchange:       sample.Exchange,
 		RoutingKey:     sample.RoutingKey,
@@ -51,12 +49,19 @@ func Of(ctx context.Context, queue *config.Queue, sample id.Envelope) (Result, e
 		Body:           content,
 		Message:        &sample,
 	})
+
+	warnings := slices.Concat(built.Warnings, built.Differences)
 	if err != nil {
-		return Result{}, deadLettered(err)
+		return Result{Warnings: warnings}, err
 	}
-	return Result{Body: string(maskSecretFields(body)), NullPaths: NullPaths(body), HasID: hasID}, nil
+	return Result{Body: string(maskSecretFields(built.Body)), NullPaths: NullPaths(built.Body), Warnings: warnings, HasID: hasID}, nil
 }
 
+// deadLettered gives a program's error with the sample's values, unless it speaks of a field whose value the body would hide.
 func deadLettered(cause error) error {
+	failure, hasDetail := errors.AsType[*jq.Error](cause)
+	if hasDetail && !namesSecret(failure.Detail) {
+		cause = errors.New("FORWARD_BODY: " + failure.Detail)
+	}
 	return fmt.Errorf("the message would be dead-lettered without a request: %w", cause)
 }
