@@ -11,7 +11,7 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/doctest"
 )
 
-const variableName = "QUEUES|ORDERING|PREFETCH|REPLY_TO|" +
+const variableName = "QUEUES|ORDERING|PREFETCH|REPLY_TO|TZ|" +
 	"(?:RABBITONCE|RABBITMQ|REDIS|DEDUP|FORWARD|RETRY|DEADLETTER|HEALTH|SHUTDOWN|QUEUE|ADMIN|READY|PUBLISH|LOG|OTEL)_[A-Z0-9_]+"
 
 // namedVariable is a setting with its value, in code: between backquotes, or on a line of its own. A value in single quotes

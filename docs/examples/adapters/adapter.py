@@ -7,19 +7,21 @@ Usage: python3 adapter.py PORT URL_OF_TRYTONS_RPC
 
 import json
 import sys
-from datetime import UTC, date, datetime, timedelta
-from decimal import Decimal
+from datetime import UTC, datetime, timedelta
+from decimal import Decimal, InvalidOperation
 from http.client import HTTPException
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 from urllib.error import HTTPError
 from urllib.parse import parse_qs, urlsplit
 from urllib.request import Request, urlopen
+from zoneinfo import ZoneInfo
 
 PORT = int(sys.argv[1])
 TRYTON = sys.argv[2]
 TIMEOUT = timedelta(seconds=10)  # Tryton's longest call; keep FORWARD_TIMEOUT at twice this or more
 COMPANY, CURRENCY, CUSTOMER = 1, 1, 2  # their IDs in Tryton
+ZONE = ZoneInfo("Europe/Rome")  # the time zone of your books
 
 Answer = tuple[int, str]
 
@@ -52,6 +54,32 @@ def call(session: str, method: str, *params: object) -> Any:
             raise CallFailed(answer)
 
 
+def required(fields: dict[str, Any], name: str) -> Any:
+    """Refuses a missing or empty field, which Tryton would save."""
+    value = fields[name]
+    if value in (None, "", []):
+        raise ValueError(f"{name} is empty")
+    return value
+
+
+def amount(line: dict[str, Any], name: str) -> Decimal:
+    try:
+        number = Decimal(str(line[name]))
+    except InvalidOperation:
+        raise ValueError(f"{name} is not a number") from None
+
+    if not number.is_finite():
+        raise ValueError(f"{name} is not finite")
+    return number
+
+
+def local_day(order: dict[str, Any], name: str) -> str:
+    time = datetime.fromisoformat(required(order, name))
+    if time.tzinfo is None:
+        raise ValueError(f"{name} has neither Z nor an offset")
+    return time.astimezone(ZONE).date().isoformat()
+
+
 def build_line(line: dict[str, Any], products: list[dict[str, Any]]) -> dict[str, object]:
     found = [product for product in products if product["code"] == str(line["sku"])]
     if len(found) != 1:
@@ -60,24 +88,24 @@ def build_line(line: dict[str, Any], products: list[dict[str, Any]]) -> dict[str
     return {
         "product": found[0]["id"],
         "unit": found[0]["sale_uom"],
-        "quantity": float(line["quantity"]),
-        "unit_price": {"__class__": "Decimal", "decimal": str(Decimal(line["unitPrice"]))},
+        "quantity": float(amount(line, "quantity")),
+        "unit_price": {"__class__": "Decimal", "decimal": str(amount(line, "unitPrice"))},
     }
 
 
 def build_sale(session: str, mark: str, message: bytes) -> dict[str, object]:
     """Only reads from Tryton, so it is safe to repeat."""
     order = json.loads(message, parse_float=str)  # prices keep their digits
-    skus = [str(line["sku"]) for line in order["lines"]]
+    skus = [str(required(line, "sku")) for line in required(order, "lines")]
     products = call(session, "product.product.search_read", [["code", "in", skus]], 0, None, None, ["code", "sale_uom"])
 
     return {
         "company": COMPANY,
         "currency": CURRENCY,
         "party": CUSTOMER,
-        "reference": order["orderId"],
+        "reference": required(order, "orderId"),
         "description": mark,
-        "sale_date": date.fromisoformat(order["placedAt"][:10]).isoformat(),
+        "sale_date": local_day(order, "placedAt"),
         "comment": order.get("note"),
         "lines": [["create", [build_line(line, products) for line in order["lines"]]]],
     }

@@ -2,11 +2,19 @@ package jq
 
 import (
 	"fmt"
+	"io/fs"
+	"math/big"
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 
+	"pgregory.net/rapid"
+
+	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/ordershapes"
+	"rabbitonce/proxy/internal/dev/kit/testseed"
 )
 
 func manualPage(t testing.TB) string {
@@ -34,7 +42,7 @@ func TestTheManualsExamplesBuildWhatItShows(t *testing.T) {
 	message, examples := manualExamples(t)
 
 	for _, e := range examples {
-		body, err := parse(t, e.setting).Render(nil, []byte(message), sampleValue)
+		body, err := parseInZone(t, e.setting, ordershapes.Zone).Render(nil, []byte(message), sampleValue)
 		must.Succeed(t, err)
 		must.Equal(t, e.setting, e.body, string(body))
 	}
@@ -62,4 +70,123 @@ func TestRoundGivesEveryPriceItsCentsAndFloorDoesNot(t *testing.T) {
 
 	must.Equal(t, "wrong prices with round", 0, wrongPrices(`jq:[.*100|round]`))
 	must.Contain(t, manualPage(t), fmt.Sprintf(" %d of the 9,999 prices", wrongPrices(`jq:[.*100|floor]`)))
+}
+
+// programInPage matches a block of jq, or a program in FORWARD_BODY.
+var programInPage = regexp.MustCompile("(?s)```jq\n(.*?)\n```|FORWARD_BODY='(jq[^']*)'")
+
+// programsOfAllPages returns the programs of the README and the manual, by their page and number.
+func programsOfAllPages(t *testing.T) map[string]string {
+	repository := os.DirFS("../../../..")
+	pages := []string{"README.md"}
+	for _, pattern := range []string{"docs/*.md", "docs/*/*.md", "docs/*/*/*.md"} {
+		found, err := fs.Glob(repository, pattern)
+		must.Succeed(t, err)
+		pages = append(pages, found...)
+	}
+
+	programs := map[string]string{}
+	for _, page := range pages {
+		for i, match := range programInPage.FindAllStringSubmatch(doctest.Read(t, page), -1) {
+			programs[fmt.Sprint(page, " ", i+1)] = match[1] + match[2]
+		}
+	}
+	return programs
+}
+
+func TestEveryExampleBuildsTheRightBodyOrNamesTheField(t *testing.T) {
+	programs := programsOfAllPages(t)
+	must.Contain(t, fmt.Sprint(programs), "README.md 1", "unchanged-application.md 1", "applications.md 3", "jq.md 8")
+
+	for name, setting := range programs {
+		t.Run(name, func(t *testing.T) {
+			program := parseInZone(t, setting, ordershapes.Zone)
+			must.Equal(t, "warnings and differences", 0, len(program.Warnings())+len(program.Differences()))
+
+			ordershapes.Test(t, setting, func(message string) (string, error) {
+				body, err := program.Render(nil, []byte(message), sampleValue)
+				return string(body), err
+			})
+		})
+	}
+}
+
+// programsWithSums returns the examples that add up an order.
+func programsWithSums(t *testing.T) (programs []*Program) {
+	for _, setting := range programsOfAllPages(t) {
+		if strings.Contains(setting, "total:") {
+			programs = append(programs, parseInZone(t, setting, ordershapes.Zone))
+		}
+	}
+
+	must.Equal(t, "the examples with a sum", 2, len(programs))
+	return programs
+}
+
+func orderWith(lines ...string) []byte {
+	const order = `{"orderId":"A","placedAt":"2026-03-14T09:30:00Z","customer":{"name":"B"},"shipping":0,"lines":[%s]}`
+	return fmt.Appendf(nil, order, strings.Join(lines, ","))
+}
+
+// anyLine returns a line of at most 100 million, and its exact amount. Round quantities often give half a cent.
+func anyLine(t *rapid.T) (line string, amount *big.Rat) {
+	const limit = 100_000_000
+
+	thousandths := rapid.OneOf(
+		rapid.Int64Range(-limit*1000, limit*1000), rapid.SampledFrom([]int64{125, 500, -500, 1000, -1000, 5000, 1_000_000}),
+	).Draw(t, "quantity")
+	maxPrice := limit * 10_000 * 1000 / max(thousandths, -thousandths, 1000)
+	tenThousandths := rapid.Int64Range(-maxPrice, maxPrice).Draw(t, "price")
+	if rapid.Bool().Draw(t, "the price ends in half a cent or a whole one") {
+		tenThousandths -= tenThousandths % 50
+	}
+
+	quantity, price := big.NewRat(thousandths, 1000), big.NewRat(tenThousandths, 10_000)
+	layout := rapid.SampledFrom([]string{`{"sku":"A","quantity":%s,"unitPrice":%s}`, `{"sku":"A","quantity":%q,"unitPrice":%q}`})
+	line = fmt.Sprintf(layout.Draw(t, "layout"), quantity.FloatString(3), price.FloatString(4))
+	return line, new(big.Rat).Mul(quantity, price)
+}
+
+func TestTheManualsSumsAgreeWithExactDecimalArithmetic(t *testing.T) {
+	programs := programsWithSums(t)
+	total := regexp.MustCompile(`"total":([-0-9.]+)`)
+
+	testseed.Check(t, func(t *rapid.T) {
+		var lines []string
+		want := new(big.Rat)
+		for range rapid.IntRange(1, 60).Draw(t, "lines") {
+			line, amount := anyLine(t)
+			lines = append(lines, line)
+
+			rounded, _ := new(big.Rat).SetString(amount.FloatString(2)) // half away from zero
+			want.Add(want, rounded)
+		}
+
+		for _, program := range programs {
+			body, err := program.Render(nil, orderWith(lines...), sampleValue)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			got, _ := new(big.Rat).SetString(string(total.FindSubmatch(body)[1]))
+			if got.Cmp(want) != 0 {
+				t.Fatalf("got %s, want %s", body, want.FloatString(2))
+			}
+		}
+	})
+}
+
+func TestTheManualsSumsRefuseMoreDecimalsButNotARoundingError(t *testing.T) {
+	for _, program := range programsWithSums(t) {
+		for line, want := range map[string]string{
+			`{"sku":"A","quantity":1000000,"unitPrice":0.00004}`:        "after .unitPrice: too many decimals",
+			`{"sku":"A","quantity":0.0625,"unitPrice":1000}`:            "after .quantity: too many decimals",
+			`{"sku":"A","quantity":10,"unitPrice":0.30000000000000004}`: `"total":3}`,
+			`{"sku":"A","quantity":1000,"unitPrice":0.125}`:             `"total":125}`,
+			`{"sku":"A","quantity":-1,"unitPrice":1.005}`:               `"total":-1.01}`,
+		} {
+			body, err := program.Render(nil, orderWith(line), sampleValue)
+			must.Contain(t, fmt.Sprint(string(body), err), want)
+		}
+	}
 }

@@ -22,6 +22,8 @@ type shop struct {
 	success         *regexp.Regexp // matches its answer to a saved order, but not to a search or a login
 	sessionLifetime time.Duration  // zero without a login
 
+	refusal [2]string // a text of the sample, and a replacement that the program passes on and the application refuses
+
 	database    string // an SQLite file
 	linesQuery  string // gives number, note, sku, quantity and price for each line
 	ordersQuery string // gives each order's number
@@ -33,6 +35,7 @@ type shop struct {
 func newShop(t *testing.T, name string) *shop {
 	s := &shop{application: newApplication(t, name)}
 	s.secret = botPassword
+	s.refusal = [2]string{"19.99", "19.999999"}
 	s.sample = codeBlock(t, guidePage, "## 2. Shape the request", "json")
 	s.titles = func(t fixture.Test) []string { return s.runSQLite(t, s.database, s.ordersQuery) }
 	return s
@@ -60,8 +63,8 @@ func (s *shop) testSample(t *testing.T) {
 	must.Contain(t, accepted.Out, "the search finds the dry request's work at once")
 	must.Omit(t, accepted.Out, "warn  service", "info  service", "warn  configuration")
 
-	refused := d.checkWith(settings, strings.Replace(s.sample, "2026-03-14", "2026-13-41", 1))
-	must.Equal(t, "exit code for an invalid date", 1, refused.Code)
+	refused := d.checkWith(settings, strings.Replace(s.sample, s.refusal[0], s.refusal[1], 1))
+	must.Equal(t, "exit code for an order that the application refuses", 1, refused.Code)
 
 	must.Omit(t, preview.Text()+accepted.Text()+refused.Text(), s.secret)
 	d.wantOneItemEach("A-", []string{"A-17"})
@@ -93,7 +96,7 @@ func (s *shop) testRefusalWithUnknownOutcome(t *testing.T) {
 	d := s.deploy(t)
 	d.startReplica(s.entrance(), fixture.Env{"RETRY_MAX_ATTEMPTS": "2"})
 
-	invalid := strings.NewReplacer("A-17", "pair-invalid", "2026-03-14", "2026-13-41").Replace(s.sample)
+	invalid := strings.NewReplacer("A-17", "pair-invalid", s.refusal[0], s.refusal[1]).Replace(s.sample)
 	valid := strings.Replace(s.sample, "A-17", "pair-valid", 1)
 	d.PublishMessages(fixture.Text("pair-invalid", invalid), fixture.Text("pair-valid", valid))
 

@@ -10,6 +10,7 @@ import (
 func TestSOAP(t *testing.T) {
 	s := newShop(t, "A SOAP service")
 	s.success = regexp.MustCompile("createOrderResponse")
+	s.refusal = [2]string{"2026-03-14", "2026-13-41"}
 	s.database = "shop.db"
 	s.ordersQuery = "SELECT number FROM orders"
 	s.linesQuery = "SELECT number, note, sku, quantity, price FROM lines JOIN orders ON id = order_id"
