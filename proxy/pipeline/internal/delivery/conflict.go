@@ -19,8 +19,9 @@ func detectsConflicts(cfg *config.Queue) bool {
 // other states have no kind, and no message is skipped because of them.
 func (c *claimer) compareKind() {
 	a := c.attempt
+	compares := detectsConflicts(a.deliverer.Cfg) || a.Message.IsCorrection() // a correction is no duplicate of its original
 
-	if a.Claim.Verdict == dedup.Done && detectsConflicts(a.deliverer.Cfg) && !a.Message.Matches(a.Claim.Record) {
+	if a.Claim.Verdict == dedup.Done && compares && !a.Message.Matches(a.Claim.Record) {
 		a.Claim.Verdict = dedup.Conflict
 	}
 }

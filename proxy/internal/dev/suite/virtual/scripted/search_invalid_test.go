@@ -112,6 +112,7 @@ func TestAnInvalidOrderIsRejectedWithItsCauseAndCanBeCorrected(t *testing.T) {
 			time.Sleep(140 * time.Second)
 
 			w.Want("requests", len(w.Requests("bad")), 2)
+			w.WantDuration("the resend", w.AwaitRequest("bad", 2).At.Sub(w.Requests("bad")[0].At), "61s..70s")
 			w.WantFinished(slices.Repeat([]string{"bad rejected"}, c.copies)...)
 			for _, name := range deadLetterNames(w) {
 				shown := w.Command("dead-letters", "show", world.Queue, name).Stdout
@@ -272,13 +273,15 @@ func TestACorrectionAfterAnUnknownOutcome(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		originalAppears bool
+		onConflict      string
 		deadLetter      string
 	}{
-		"lets no duplicate ahead of it be sent":     {false, "bad rejected"},
-		"is kept if a duplicate finds the original": {true, "bad conflict"},
+		"lets no duplicate ahead of it be sent":     {false, "deadletter", "bad rejected"},
+		"is kept if a duplicate finds the original": {true, "deadletter", "bad conflict"},
+		"also where conflicts count as duplicates":  {true, "duplicate", "bad conflict"},
 	} {
 		runSearch(t, name, func(w *world.World, app *searchApp) {
-			r := app.startWithWitness(append([]string{"FORWARD_CONCURRENCY=1"}, soap.settings...)...)
+			r := app.startWithWitness(append([]string{"FORWARD_CONCURRENCY=1", "DEDUP_ON_CONFLICT=" + c.onConflict}, soap.settings...)...)
 			w.Script("bad", soap.refusal)
 			w.Publish("bad")
 			time.Sleep(30 * time.Second)

@@ -1,8 +1,10 @@
 package scripted
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -96,6 +98,7 @@ func TestHowLongAnUnknownOutcomeHoldsAnOrderedQueue(t *testing.T) {
 		"slow, and saved later":           {hangs, 90 * time.Second, nil, 1, "241s..243s"},
 		"slow, and never saved":           {hangs, never, nil, 2, "241s..243s"},
 		"a prompt error":                  {world.Reply{Status: 504, Delay: 9 * time.Second}, never, nil, 2, "61s..63s"},
+		"a prompt error, and saved later": {world.Reply{Status: 502, Delay: 5 * time.Second}, 59 * time.Second, nil, 1, "61s..63s"},
 		"a short timeout":                 {hangs, never, []string{"FORWARD_TIMEOUT=5s"}, 2, "21s..23s"},
 		"a long timeout":                  {hangs, never, []string{"FORWARD_TIMEOUT=2m"}, 2, "301s..303s"},
 		"a longer backoff":                {hangs, never, []string{"RETRY_BACKOFF=5m"}, 2, "300s..361s"},
@@ -123,6 +126,29 @@ func TestASlowRequestWhoseWorkIsSavedEndsAtItsDeadline(t *testing.T) {
 
 			app.wantExact("late")
 			r.WantMetric(`rabbitonce_duplicates_total`, 0)
+		})
+	}
+}
+
+func TestANodeThatAnswers504MakesNoDeadLetters(t *testing.T) {
+	for delay, doneWithin := range map[time.Duration]time.Duration{0: 80 * time.Second, 30 * time.Second: 6 * time.Minute} {
+		runSearch(t, "after "+delay.String(), func(w *world.World, app *searchApp) {
+			app.startWithWitness(slices.Concat(atDefaultTimes, soap.settings)...)
+			w.Handle(func(r world.Request) world.Reply {
+				if r.Earlier == 0 && strings.HasPrefix(r.ID, "unlucky") {
+					return world.Reply{Status: http.StatusGatewayTimeout, Delay: delay}
+				}
+				return app.post(r)
+			})
+
+			var ids []string
+			for i := range 10 {
+				ids = append(ids, fmt.Sprint("unlucky-", i), fmt.Sprint("lucky-", i))
+			}
+			w.Publish(ids...)
+			time.Sleep(doneWithin)
+
+			app.wantExact(ids...)
 		})
 	}
 }
