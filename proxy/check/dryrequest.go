@@ -15,6 +15,7 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/cause"
 	"rabbitonce/proxy/internal/base/random"
 	"rabbitonce/proxy/internal/request/batchcodec"
 	"rabbitonce/proxy/internal/request/hint"
@@ -132,6 +133,9 @@ func describeAnswer(result forward.Result, redact func(string) string) string {
 	body := string(result.Excerpt)
 	if result.PageText != "" && webPage.Match(result.Excerpt) {
 		body = strings.ReplaceAll(result.PageText, "\n", " ")
+	}
+	if result.Outcome != forward.Done {
+		body = cause.Line(redact(body)) // the error may follow a traceback
 	}
 	return describeBody(result.ContentType, body, redact)
 }

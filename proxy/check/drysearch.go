@@ -66,7 +66,7 @@ func (d drySearch) run(ctx context.Context, request *forward.Request) []finding 
 
 	switch {
 	case errors.Is(err, search.ErrBlind) && result.Outcome != forward.Done:
-		return []finding{verdict, d.subject.info("the search finds no work of the dry request")}
+		return []finding{d.explainRefusal(verdict, result), d.subject.info("the search finds no work of the dry request")}
 	case errors.Is(err, search.ErrBlind):
 		return []finding{verdict, d.missingWork()}
 	case err != nil:
