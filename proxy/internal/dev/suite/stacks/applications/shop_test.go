@@ -90,20 +90,3 @@ func (s *shop) wantRejected(t *testing.T, valid, invalid, cause string) {
 	must.Contain(t, fmt.Sprint(deadLetter.Headers), "rejected", cause)
 	must.Omit(t, strings.Join(s.titles(d.Test), " "), "invalid")
 }
-
-// testRefusalWithUnknownOutcome is for a shop whose refusal looks like any other error. The order must still end as a dead letter.
-func (s *shop) testRefusalWithUnknownOutcome(t *testing.T) {
-	d := s.deploy(t)
-	d.startReplica(s.entrance(), fixture.Env{"RETRY_MAX_ATTEMPTS": "2"})
-
-	invalid := strings.NewReplacer("A-17", "pair-invalid", s.refusal[0], s.refusal[1]).Replace(s.sample)
-	valid := strings.Replace(s.sample, "A-17", "pair-valid", 1)
-	d.PublishMessages(fixture.Text("pair-invalid", invalid), fixture.Text("pair-valid", valid))
-
-	deadLetter := d.Take(d.Dead, 1)[0]
-	t.Logf("the dead letter's headers: %v", deadLetter.Headers)
-	must.Equal(t, "the dead letter", "pair-invalid", deadLetter.MessageId)
-
-	d.waitUntilDone([]string{"pair-valid"})
-	d.wantOneItemEach("pair", []string{"pair-valid"})
-}

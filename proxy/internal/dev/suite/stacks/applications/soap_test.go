@@ -20,5 +20,5 @@ func TestSOAP(t *testing.T) {
 
 	t.Run("sample", s.testSample)
 	t.Run("orders", s.testOrders)
-	t.Run("invalid order", s.testRefusalWithUnknownOutcome)
+	t.Run("invalid order", func(t *testing.T) { s.testInvalidOrder(t, "is not a valid value") })
 }

@@ -18,7 +18,7 @@ func TestTryton(t *testing.T) {
 
 	t.Run("sample", s.testSample)
 	t.Run("orders", s.testOrders)
-	t.Run("invalid order", s.testRefusalWithUnknownOutcome)
+	t.Run("invalid order", func(t *testing.T) { s.testInvalidOrder(t, "digits") })
 	t.Run("unknown SKU", func(t *testing.T) { s.wantRejected(t, "MUG", "JUG", "unknown SKU JUG") })
 	t.Run("wrong password", s.testWrongPassword)
 }
