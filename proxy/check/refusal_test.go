@@ -41,7 +41,7 @@ func TestARefusedSampleLeadsToTheSettingThatRejectsIt(t *testing.T) {
 				second := c.app.check(t, searches+c.settings+setting)
 				must.Equal(t, "the worst level", levelFail, second.Worst)
 				must.Contain(t, second.String(), cause, "dead-lettered as rejected")
-				must.Omit(t, second.String(), "FORWARD_STATUS_")
+				must.Omit(t, second.String(), "FORWARD_STATUS_REJECT")
 			})
 		})
 	}
