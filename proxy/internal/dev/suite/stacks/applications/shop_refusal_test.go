@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -58,9 +59,11 @@ func (s *shop) testInvalidOrder(t *testing.T, cause string) {
 	console.submit("/edit", url.Values{"body": {corrected}, "confirmed": {"1"}})
 	must.Contain(t, console.page, "Sent "+number)
 
-	d.waitUntilDone([]string{number})
+	// Until a replica claims the correction, its record is still that of the dead letter.
+	d.UntilEvery(fixture.SlowPoll, "the correction is saved", func() (bool, error) { return slices.Contains(s.titles(d.Test), number), nil })
 	t.Logf("the correction was saved after %v", time.Since(sent))
 
+	d.waitUntilDone([]string{number})
 	d.Settled()
 	d.NoDeadLetters()
 	must.Equal(t, "requests with the correction", 3, requests.Load())
