@@ -29,7 +29,7 @@ func (s *shop) testInvalidOrder(t *testing.T, cause string) {
 
 	const number = "pair-refused"
 	corrected := strings.Replace(s.sample, "A-17", number, 1)
-	invalid := strings.Replace(corrected, `"quantity": 2,`, `"quantity": 2.5,`, 1)
+	invalid := strings.Replace(corrected, s.refusal[0], s.refusal[1], 1)
 
 	checked := d.checkWith(d.settingsFile(s.addr, fixture.Env{"FORWARD_STATUS_REJECT": ""}), invalid)
 	failure := fixture.LineWith(checked.Out, []string{"FAIL", "service of"})
@@ -38,7 +38,8 @@ func (s *shop) testInvalidOrder(t *testing.T, cause string) {
 
 	var requests atomic.Int64
 	wire := d.StartFaultProxy(s.addr, testkit.Raw)
-	wire.Watch(testkit.ToServer, func(chunk testkit.Unit) { requests.Add(int64(bytes.Count(chunk.Fresh(), []byte(number)))) })
+	keyHeader := []byte("Idempotency-Key: " + number)
+	wire.Watch(testkit.ToServer, func(chunk testkit.Unit) { requests.Add(int64(bytes.Count(chunk.Fresh(), keyHeader))) })
 	d.startReplica(wire.Addr, nil)
 
 	d.PublishMessages(fixture.Text("pair-valid", strings.Replace(s.sample, "A-17", "pair-valid", 1)))
@@ -48,7 +49,7 @@ func (s *shop) testInvalidOrder(t *testing.T, cause string) {
 	d.PublishMessages(fixture.Text(number, invalid))
 	d.WaitDepth(d.Dead, 1)
 	t.Logf("the dead letter came after %v", time.Since(published))
-	must.Equal(t, "requests for the invalid order", 2, requests.Load())
+	must.Equal(t, "requests for the invalid order", int64(2), requests.Load())
 
 	console := d.openConsole()
 	console.follow(d.Queue)
@@ -66,6 +67,6 @@ func (s *shop) testInvalidOrder(t *testing.T, cause string) {
 	d.waitUntilDone([]string{number})
 	d.Settled()
 	d.NoDeadLetters()
-	must.Equal(t, "requests with the correction", 3, requests.Load())
+	must.Equal(t, "requests with the correction", int64(3), requests.Load())
 	d.wantOneItemEach("pair", []string{number, "pair-valid"})
 }
