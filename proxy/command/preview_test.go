@@ -114,6 +114,11 @@ func TestPreviewPrintsTheWarningsOfTheBodyAlone(t *testing.T) {
 	must.Contain(t, asJSON, `"warnings":`, "only ASCII")
 }
 
+func TestCheckSaysThatAClassOfCharactersIsOnlyASCII(t *testing.T) {
+	_, output := outputOf(t, slices.Concat(unreachable, []string{`FORWARD_BODY=jq:[gsub("[^\\w ]"; "")]`}), "check")
+	must.Contain(t, output, "only ASCII", `\p{L}`)
+}
+
 func TestPreviewShowsAnErrorWithItsPlaceAndValuesButNoSecret(t *testing.T) {
 	const message = `{"quantity":"two","day":"1 May","user":{"password":"hunter2"}}`
 

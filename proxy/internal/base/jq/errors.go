@@ -49,20 +49,19 @@ func (p *Program) explain(err error, input any, values []any) error {
 		subject = "the program has no JSON to read, and fails"
 	}
 
-	_, hasNoPlace := errors.AsType[runError](err)
 	switch {
 	case errors.Is(err, ErrTooSlow):
 		return err
 	case errors.Is(err, errTooMuchMemory):
 		return fmt.Errorf("%s: %w: check the number that range gets at %s", subject, err, strings.Join(p.rangePlaces, " or "))
-	case hasNoPlace:
+	case !hasPlace(err):
 		return fmt.Errorf("%s: %w", subject, err)
 	}
 
 	description := p.describe(err, values)
 	isOversized := strings.HasSuffix(description, errOversized.Error()) // a second run would take that memory again
 	if !isOversized {
-		subject += p.locate(err, description, input, values)
+		subject += p.locate(description, input, values)
 	}
 	return &Error{text: subject + ": " + description, Detail: subject + ": " + detailOf(err, description)}
 }

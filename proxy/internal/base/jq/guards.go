@@ -184,7 +184,7 @@ func exactDigits(number float64) (string, error) {
 func strictFromJSON(value any, _ []any) any {
 	text, isText := value.(string)
 	if !isText {
-		return quotableError("fromjson needs a text, but got: " + gojq.TypeOf(value))
+		return quotableError("fromjson needs a text, but got " + gojq.TypeOf(value))
 	}
 
 	decoded, err := decode([]byte(text))

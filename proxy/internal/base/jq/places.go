@@ -14,8 +14,9 @@ const offsetTag = "__at"
 var (
 	word      = regexp.MustCompile(`[.$@]?\b[A-Za-z_]\w*`)
 	taggedAt  = regexp.MustCompile(offsetTag + `([0-9]+)\b`)
-	keywords  = strings.Fields("and as break catch def elif else end false foreach if import include label module null or reduce then true try")
 	fieldPath = regexp.MustCompile(`^(\$\w+|\.\w+|\."[^"\\]*"|\.?\[("[^"\\]*"|[0-9]*)\])+`)
+
+	keywords = strings.Fields("and as break catch def elif else end false foreach if label module null or reduce then true try")
 )
 
 // offsetsOf returns where in the setting each field, variable and call of its unchanged syntax tree begins.

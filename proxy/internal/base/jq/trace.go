@@ -1,6 +1,7 @@
 package jq
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -33,10 +34,9 @@ type trace struct {
 var orderedFunctions = []string{"join", "map", "to_entries"}
 
 // locate returns the place of a run's error, as words that follow "the program fails", or "".
-func (p *Program) locate(failure error, description string, input any, values []any) string {
+func (p *Program) locate(description string, input any, values []any) string {
 	t, err := p.trace(input, values)
-	failsAlike := err != nil && err.Error() == failure.Error() // the reports are steps, so the copy can reach a limit first
-	if !failsAlike || t.last == nil {
+	if !hasPlace(err) || t.last == nil { // the reports are steps, so the copy can reach a limit first
 		return ""
 	}
 
@@ -51,6 +51,12 @@ func (p *Program) locate(failure error, description string, input any, values []
 		return place
 	}
 	return fmt.Sprintf("%s, after %.60s", place, name)
+}
+
+// hasPlace reports whether a run has failed at one of its sites, and not as a whole.
+func hasPlace(err error) bool {
+	_, ofWholeRun := errors.AsType[runError](err)
+	return err != nil && !ofWholeRun && !errors.Is(err, ErrTooSlow) && !errors.Is(err, errTooMuchMemory)
 }
 
 // trace runs a copy of the program, and returns what it has seen together with its error.
