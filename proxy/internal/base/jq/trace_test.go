@@ -25,7 +25,7 @@ func TestAnErrorNamesItsPlaceAndField(t *testing.T) {
 		`jq:[.["unit price"] | tonumber]`:                    `after .["unit price"]: tonumber`,
 		`jq:[.o[.text + "hunter2"] | tonumber]`:              "after .o: tonumber",
 		`jq:def f($n): tonumber * $n; [.text | f(2)]`:        "near line 1, column 15, after .text: tonumber",
-		`jq:.text.x = 1`: "near line 1, column 4, after .text.x: setpath",
+		`jq:.text.x = 1`:                                     "near line 1, column 4, after .text.x: setpath",
 		`jq:.l[].n |= tonumber`:                              "near line 1, column 14",
 		`jq:[.text | fromdate]`:                              "near line 1, column 13, after .text: fromdate needs",
 		`jq:[if .a then .end // error("no end") else 0 end]`: "near line 1, column 24, after .end: no end",

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/base/jq"
 	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/request/batchcodec"
 	"rabbitonce/proxy/internal/request/proxyprobe"
@@ -55,6 +56,8 @@ func (s Setup) For(result forward.Result) string {
 	connectionBroke := result.Status == 0 && result.Err != nil && !errors.Is(result.Err, forward.ErrTimeout)
 
 	switch {
+	case errors.Is(result.Err, jq.ErrTooSlow):
+		return "no request is sent, because " + jq.ErrTooSlow.Error()
 	case errors.Is(result.Err, batchcodec.ErrNotListed):
 		return batchcodec.NotListedRemedy
 	case result.IsUnlisted2xx():

@@ -151,33 +151,54 @@ func TestALargeMessageWaitsForItsTurnWithoutUsingAnAttempt(t *testing.T) {
 	}
 }
 
-// starvedProgram runs out of seconds once. In virtual time, a real program takes none.
+// starvedProgram runs out of seconds several times. In virtual time, a real program takes none.
 type starvedProgram struct {
 	*jq.Program
-	starved atomic.Bool
+	failures atomic.Int64 // that are left
 }
 
 func (p *starvedProgram) RenderInTurn(
 	ctx context.Context, latestStart time.Time, buffer, message []byte, valueOf func(string) string,
 ) ([]byte, error) {
-	if !p.starved.Swap(true) {
+	if p.failures.Add(-1) >= 0 {
 		return nil, jq.ErrTooSlow
 	}
 	return p.Program.RenderInTurn(ctx, latestStart, buffer, message, valueOf)
 }
 
+func startStarved(w *world.World, failures int64) {
+	w.StartAdjusted("first", func(cfg *config.Config) {
+		program, _ := cfg.Queues[0].Forward.Template.(*jq.Program)
+
+		starved := &starvedProgram{Program: program}
+		starved.failures.Store(failures)
+		cfg.Queues[0].Forward.Template = starved
+	}, "FORWARD_BODY=jq:[.]", "FORWARD_ON_UNKNOWN=deadletter")
+}
+
 func TestAProgramThatRunsOutOfSecondsIsRetried(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
-		w.StartAdjusted("first", func(cfg *config.Config) {
-			program, _ := cfg.Queues[0].Forward.Template.(*jq.Program)
-			cfg.Queues[0].Forward.Template = &starvedProgram{Program: program}
-		}, "FORWARD_BODY=jq:[.]", "FORWARD_ON_UNKNOWN=deadletter")
+		startStarved(w, 1)
 
 		w.PublishTo(world.Queue, jqMessage("a", "1"))
 		time.Sleep(time.Minute)
 
 		w.WantRequests("a #2 200")
 		w.WantFinished()
+	})
+}
+
+func TestAProgramThatAlwaysRunsOutOfSecondsDoesNotBlameTheService(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		startStarved(w, 1000)
+
+		for i := range 30 {
+			w.PublishTo(world.Queue, jqMessage(fmt.Sprint(i), "1"))
+		}
+		time.Sleep(2 * time.Minute)
+
+		must.Contain(t, fmt.Sprint(w.Logs()), "No request is sent", "give rabbitonce more CPU")
+		must.Omit(t, fmt.Sprint(w.Logs()), "the connection ends")
 	})
 }
 
