@@ -10,12 +10,15 @@ import (
 // busyProgram never gets a turn.
 type busyProgram struct{ repeatedToken }
 
-func (*busyProgram) BeginTurn(_ context.Context, _ int, maxWait time.Duration) error {
-	time.Sleep(maxWait)
-	return context.DeadlineExceeded
+func (*busyProgram) RenderInTurn(_ context.Context, latestStart time.Time, _, _ []byte, _ func(string) string) ([]byte, error) {
+	time.Sleep(time.Until(latestStart))
+	return nil, noTurnError{}
 }
 
-func (*busyProgram) EndTurn(int) {}
+type noTurnError struct{}
+
+func (noTurnError) Error() string    { return "no turn" }
+func (noTurnError) Outcome() Outcome { return Unreachable }
 
 func TestALoginAndAProgramWaitATenthOfTheTimeoutTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -24,10 +27,10 @@ func TestALoginAndAProgramWaitATenthOfTheTimeoutTogether(t *testing.T) {
 		p := &post{client: client, request: &Request{}, deadline: began.Add(time.Minute)}
 
 		time.Sleep(4 * time.Second) // for the login
-		outcome, err := p.buildBody(t.Context(), time.Minute)
+		err := p.buildBody(t.Context(), time.Minute)
 
 		wantEqual(t, "has failed", true, err != nil)
-		wantEqual(t, "the outcome", Unreachable, outcome)
+		wantEqual(t, "the outcome", Unreachable, outcomeOfBodyError(err))
 		wantEqual(t, "both waits", 6*time.Second, time.Since(began))
 	})
 }

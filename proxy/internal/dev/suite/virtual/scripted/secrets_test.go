@@ -115,7 +115,7 @@ func TestTheSecretsOfTheLoginAndTheSearchAreShownNowhere(t *testing.T) {
 
 	for name, c := range map[string]struct{ body, want string }{
 		"a refusal":       {`jq:{note:$mark,key:"s3cret-body"}`, "bad password:" + strings.Repeat(" ***", 12)},
-		"an error in jq":  {`jq:{note:$mark,key:error("no SKU for \($login_token)")}`, "fails: no SKU for ***"},
+		"an error in jq":  {`jq:{note:$mark,key:error("no SKU for \($login_token)")}`, "fails near line 1, column 40: no SKU for ***"},
 		"a literal in jq": {`jq:{note:$mark,key:("s3cret-body" | tonumber)}`, "FORWARD_BODY"},
 		"a mistake in jq": {`jq:{note:$mark,key:($login_token * 5 + 1)}`, "FORWARD_BODY"},
 	} {
