@@ -578,7 +578,7 @@ components:
         up: {type: boolean}
         since: {type: string, format: date-time}
         problem: {type: string, description: "only while it is not up"}
-        why: {type: string, description: "for broker problems, one of docs/5-reference/metrics.md#reasons; for the service, unhealthy, behind-proxy, presumed, stranger, login or search-echoes; for a search that no message waits for, broken or untestable"}
+        why: {type: string, description: "for broker problems, one of docs/5-reference/metrics.md#reasons; for the service, starting, unhealthy, behind-proxy, presumed, stranger, login or search-echoes; for a search that no message waits for, broken or untestable"}
     Pause:
       description: "A reason why a queue is paused"
       type: object

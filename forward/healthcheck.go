@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"time"
 
 	"rabbitonce/forward/internal/fastcgi"
 	"rabbitonce/forward/internal/login"
@@ -16,9 +17,16 @@ import (
 // healthByLookup is the value of FORWARD_HEALTH_PATH that makes a search for a made-up message the health check.
 const healthByLookup = "lookup"
 
+// patientChecks is how many health checks may fail in a row before FORWARD_RATE slows them, by a second each. They take
+// over three minutes. Checks of a used-up quota would otherwise use up the next one too.
+const patientChecks = 100
+
 // healthAnswer is the result of one health check.
 type healthAnswer struct {
-	proxies.Answer // Status is 0 without an answer; Body is the first KiB, and empty for a 2xx
+	proxies.Answer // Status is 0 without an answer; Body is its start, and may be empty if the check has passed
+
+	headers *queueHeaders // nil if there was no session, and so no request
+	number  uint64        // in the count of Client.healthChecks
 
 	passed      bool
 	hasFailText bool   // only a search can
@@ -49,19 +57,18 @@ func (a healthAnswer) deniesAccess() bool {
 // checkHealth sends the health check. An ended session is no outage, so a failure is checked again with the next
 // session. The error is a *login.Error.
 func (c *Client) checkHealth(ctx context.Context) (healthAnswer, error) {
-	headers, err := c.currentHeaders(ctx, login.ForHealth)
-	if err != nil {
-		return healthAnswer{}, err
+	answer := c.checkHealthWith(ctx, c.inSession(login.ForHealth))
+	if answer.headers == nil {
+		return healthAnswer{}, answer.err
 	}
-
-	answer := c.checkHealthWith(ctx, headers)
 	if c.sessions == nil || answer.passed || !answer.judgesSession() || answer.isRateLimited() {
 		return answer, nil
 	}
 
-	next, err := c.currentHeaders(ctx, login.ForWork)
-	if err == nil && next != headers {
-		answer = c.checkHealthWith(ctx, next)
+	if c.hasNextSession(ctx, answer.headers.session) {
+		if again := c.checkHealthWith(ctx, c.inSession(login.ForWork)); again.headers != nil {
+			answer = again
+		}
 	}
 	if !answer.deniesAccess() {
 		return answer, nil
@@ -69,25 +76,77 @@ func (c *Client) checkHealth(ctx context.Context) (healthAnswer, error) {
 	return answer, fmt.Errorf("%v; %w", c.healthError(ctx, answer), c.sessions.source.Problem())
 }
 
-// checkHealthWith sends one health check, and tells the login what has become of the session in these headers.
-func (c *Client) checkHealthWith(ctx context.Context, headers *queueHeaders) healthAnswer {
-	answer := c.sendHealth(ctx, headers)
-	if c.sessions != nil {
-		c.sessions.noteHealth(headers.session, answer)
+// hasNextSession reports whether there is a session other than this one, or a login waits for its turn to get one.
+func (c *Client) hasNextSession(ctx context.Context, failed *login.Session) bool {
+	if c.NeedsLogin() {
+		return true
+	}
+
+	headers, err := c.currentHeaders(ctx, login.ForWork)
+	return err == nil && headers.session != failed
+}
+
+// checkHealthWith sends one health check, and tells the login what has become of its session.
+func (c *Client) checkHealthWith(ctx context.Context, source headerSource) healthAnswer {
+	answer := c.sendHealth(ctx, source)
+	c.quoteHealth(answer)
+	c.slowFailingChecks(answer)
+
+	if c.sessions != nil && answer.headers != nil {
+		c.sessions.noteHealth(answer.headers.session, answer)
 	}
 	return answer
 }
 
-// sendHealth sends one health check with these headers.
-func (c *Client) sendHealth(ctx context.Context, headers *queueHeaders) healthAnswer {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
+// quoteHealth keeps a failing answer for Quotes. While a made-up session passes too, its answer stays.
+func (c *Client) quoteHealth(answer healthAnswer) {
+	switch {
+	case !answer.passed:
+		c.quotes.setHealth(c.quote(answer.Answer))
+	case !c.awaitsProof():
+		c.quotes.setHealth("")
+	}
+}
 
-	request, err := c.newHealthRequest(ctx, headers)
+// awaitsProof reports whether the health check has yet to fail with a made-up session.
+func (c *Client) awaitsProof() bool { return c.sessions != nil && c.sessions.madeUpStatus.Load() == 0 }
+
+// slowFailingChecks spaces the health checks of a service that has a rate, and keeps answering them with a failure.
+func (c *Client) slowFailingChecks(answer healthAnswer) {
+	if answer.passed {
+		c.healthFailures.Store(0)
+		return
+	}
+	if answer.err != nil || c.config.Rate == 0 {
+		return
+	}
+
+	if excess := c.healthFailures.Add(1) - patientChecks; excess > 0 {
+		c.turns.Pause(min(time.Duration(excess)*time.Second, maxCallPause))
+	}
+}
+
+// sendHealth sends one health check in its turn.
+func (c *Client) sendHealth(ctx context.Context, source headerSource) healthAnswer {
+	ctx, cancel, headers, err := c.beginCall(ctx, source)
 	if err != nil {
 		return healthAnswer{err: err}
 	}
-	return c.sendHealthRequest(request)
+	defer cancel()
+
+	number := c.healthChecks.Add(1)
+	request, err := c.newHealthRequest(ctx, headers)
+	if err != nil {
+		return healthAnswer{headers: headers, err: err}
+	}
+
+	answer := c.sendHealthRequest(request)
+	answer.headers = headers
+	answer.number = number
+	if !answer.passed {
+		c.obeyRateLimit(answer.Status, answer.Header)
+	}
+	return answer
 }
 
 func (c *Client) newHealthRequest(ctx context.Context, headers *queueHeaders) (*http.Request, error) {
@@ -100,7 +159,7 @@ func (c *Client) newHealthRequest(ctx context.Context, headers *queueHeaders) (*
 func (c *Client) sendHealthRequest(request *http.Request) healthAnswer {
 	response, err := c.healthServer().transport.RoundTrip(request)
 	if err != nil {
-		return healthAnswer{err: err}
+		return healthAnswer{err: preferContextCause(request.Context(), err)}
 	}
 	defer response.Body.Close()
 
@@ -110,18 +169,20 @@ func (c *Client) sendHealthRequest(request *http.Request) healthAnswer {
 		phpError: fastcgi.ErrorLine(response, nil),
 	}
 
+	isWanted := c.config.CheckHealthStatus(status) == nil
+
 	switch {
-	case !is2xx(status):
-		answer.Body, _ = io.ReadAll(io.LimitReader(response.Body, maxExcerpt)) //nolint:errcheck // the status decides
-	case c.config.HealthPath == healthByLookup && len(c.failText) > 0:
-		body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswerBody))
+	case is2xx(status) && c.config.HealthPath == healthByLookup && len(c.failText) > 0:
+		answer.Body, err = io.ReadAll(io.LimitReader(response.Body, maxAnswerBody))
 		if err != nil {
 			return healthAnswer{err: err}
 		}
-		answer.hasFailText = c.findFailText(status, body) >= 0
+		answer.hasFailText = c.findFailText(status, answer.Body) >= 0
+	case !is2xx(status), !isWanted, c.awaitsProof():
+		answer.Body, _ = io.ReadAll(io.LimitReader(response.Body, maxExcerpt)) //nolint:errcheck // the status decides
 	}
 
-	answer.passed = !answer.hasFailText && c.config.CheckHealthStatus(status) == nil
+	answer.passed = isWanted && !answer.hasFailText
 	return answer
 }
 

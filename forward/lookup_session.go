@@ -22,12 +22,13 @@ func (c *Client) lookUp(ctx context.Context, id string, kind idKind) (Finding, e
 
 // lookUpInSession sends one lookup. With a login, the health check must then pass with the same session.
 func (c *Client) lookUpInSession(ctx context.Context, id string, kind idKind) (Finding, error) {
-	headers, err := c.currentHeaders(ctx, login.ForWork)
+	callCtx, cancel, headers, err := c.beginCall(ctx, c.inSession(login.ForWork))
 	if err != nil {
 		return NoService, err
 	}
+	defer cancel()
 
-	finding, err := c.sendLookup(ctx, headers, id, kind)
+	finding, err := c.sendLookup(callCtx, headers, id, kind)
 
 	unanswered := finding == NoAnswer || finding == NoService
 	asExpected := kind == madeUpID && finding == NeverDone
@@ -35,7 +36,7 @@ func (c *Client) lookUpInSession(ctx context.Context, id string, kind idKind) (F
 		return finding, err
 	}
 
-	answer := c.checkHealthWith(ctx, headers)
+	answer := c.checkHealthWith(ctx, fixed(headers))
 	if !answer.passed {
 		return NotKnown, fmt.Errorf("%w: %v", errSessionFails, c.healthError(ctx, answer))
 	}

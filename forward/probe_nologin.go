@@ -19,10 +19,13 @@ func (c *Client) ProbeWithoutLogin(ctx context.Context) (status int, err error) 
 		return 0, errors.ErrUnsupported
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel, headers, err := c.beginCall(ctx, fixed(c.latestHeaders()))
+	if err != nil {
+		return 0, err
+	}
 	defer cancel()
 
-	request, err := c.newHealthRequest(ctx, c.latestHeaders())
+	request, err := c.newHealthRequest(ctx, headers)
 	if err != nil {
 		return 0, err
 	}

@@ -3,25 +3,13 @@ package forward
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
-	"sync"
 )
 
 // A service may answer an ended login with a status that rejects the message, such as 400. So before a rejection counts,
 // the health check is sent with the same headers. Only if that is denied access too, the rejection becomes a failed
 // attempt. Any other failure leaves it alone, because a declined payment must not be sent again.
-
-// reviews holds the health checks that run for rejections, one for each set of headers.
-type reviews struct {
-	mu      sync.Mutex
-	running map[*queueHeaders]*review
-}
-
-// review is one health check that concurrent rejections share.
-type review struct {
-	done   chan struct{}
-	answer healthAnswer // set before done is closed
-}
 
 // reviewRejection turns a rejection by status into a failure if the request's login has ended.
 func (p *post) reviewRejection(ctx context.Context, result *Result) {
@@ -34,6 +22,7 @@ func (p *post) reviewRejection(ctx context.Context, result *Result) {
 	if answer.deniesAccess() {
 		result.Outcome = Fail
 	}
+	result.HealthFails = !answer.passed && answer.err == nil && !answer.isRateLimited()
 }
 
 // reviewSuccess lets an error status count as done only if its session then passes the health check. FORWARD_STATUS_DONE
@@ -50,50 +39,27 @@ func (p *post) reviewSuccess(ctx context.Context, result *Result) {
 	}
 }
 
-// checkHealthAfterAnswer returns a health check with the request's own headers.
+// checkHealthAfterAnswer returns a health check with the request's own headers. Concurrent requests share one.
 func (p *post) checkHealthAfterAnswer(ctx context.Context) healthAnswer {
-	answer, joined := p.client.shareHealthCheck(ctx, p.headers)
-	if joined && answer.passed { // that check began before the answer, so the login may have ended in between
-		answer, _ = p.client.shareHealthCheck(ctx, p.headers)
+	sentBefore := p.client.healthChecks.Load()
+
+	answer := p.client.shareHealthCheck(ctx, p.headers)
+	if answer.passed && answer.number <= sentBefore { // that check began before the answer, so the login may have ended in between
+		answer = p.client.shareHealthCheck(ctx, p.headers)
 	}
 	return answer
 }
 
-// shareHealthCheck waits for the running health check with these headers, or else sends one.
-func (c *Client) shareHealthCheck(ctx context.Context, headers *queueHeaders) (answer healthAnswer, joined bool) {
-	shared, joined := c.reviews.join(headers)
-	if !joined {
-		shared.answer = c.checkHealthWith(ctx, headers)
-		c.reviews.finish(headers)
-		return shared.answer, false
-	}
+// shareHealthCheck waits for the health check with these headers that is running or awaits its turn, or else sends one.
+func (c *Client) shareHealthCheck(ctx context.Context, headers *queueHeaders) healthAnswer {
+	shared := c.reviews.DoChan(fmt.Sprintf("%p", headers), func() (any, error) {
+		return c.checkHealthWith(ctx, fixed(headers)), nil
+	})
 
 	select {
-	case <-shared.done:
-		return shared.answer, true
+	case result := <-shared:
+		return result.Val.(healthAnswer)
 	case <-ctx.Done():
-		return healthAnswer{err: context.Cause(ctx)}, true
+		return healthAnswer{err: context.Cause(ctx)}
 	}
-}
-
-// join returns the review for these headers. If none was running, the caller must set its answer and call finish.
-func (r *reviews) join(headers *queueHeaders) (shared *review, wasRunning bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-
-	if shared := r.running[headers]; shared != nil {
-		return shared, true
-	}
-
-	shared = &review{done: make(chan struct{})}
-	r.running[headers] = shared
-	return shared, false
-}
-
-func (r *reviews) finish(headers *queueHeaders) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-
-	close(r.running[headers].done)
-	delete(r.running, headers)
 }

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"net/url"
 
+	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/page"
 	"rabbitonce/proxy/process"
@@ -36,7 +37,10 @@ func pageRoutes(p *process.Process) map[string]http.HandlerFunc {
 
 // redactResponses removes the service's responses from the snapshots, in place.
 func redactResponses(snapshots []status.Snapshot) {
-	for _, snapshot := range snapshots {
+	for queue := range snapshots {
+		snapshot := &snapshots[queue]
+		snapshot.Quotes = forward.Quotes{}
+
 		for i := range snapshot.Failures {
 			snapshot.Failures[i].Response = ""
 		}

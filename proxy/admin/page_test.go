@@ -127,3 +127,25 @@ func TestWhoMayReadResponsesOnThePage(t *testing.T) {
 		must.Equal(t, name, c.want, mayReadResponses(c.cfg, r))
 	}
 }
+
+func TestTheHealthAddressHidesTheAnswerToAHealthCheck(t *testing.T) {
+	const said = "password=hunter2"
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, said, http.StatusInternalServerError)
+	}))
+	defer service.Close()
+
+	p := processtest.New(t, "FORWARD_URL="+service.URL, "FORWARD_HEALTH_PATH=/health")
+	gate := p.Queues[0].ServiceGate()
+	gate.Close(gate.Probe(t.Context()))
+
+	for _, path := range []string{"/", "/status", "/readyz", "/metrics"} {
+		must.Omit(t, pageOf(p, http.MethodGet, path).Body.String(), "hunter2")
+	}
+
+	local := httptest.NewRequest(http.MethodGet, "http://localhost/", nil)
+	local.RemoteAddr = "127.0.0.1:40000"
+	shown := httptest.NewRecorder()
+	healthRoutes(p).ServeHTTP(shown, local)
+	must.Contain(t, shown.Body.String(), said)
+}

@@ -47,6 +47,7 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 
 	if cfg.Searches() {
 		probed := checkSearch(ctx, subject, search.New(client, &queue))
+		probed = quoting(client.Quotes().Search, probed)
 		findings = append(findings, probed)
 		if probed.Level == levelFail {
 			return findings
@@ -81,7 +82,7 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 // checkReady checks that the service is up and, if lookups are configured, answers 404 for an unknown ID.
 func checkReady(ctx context.Context, subject findingSubject, client *forward.Client, cfg *forward.Config) finding {
 	if err := client.Probe(ctx); err != nil {
-		return probeFailure(subject, cfg, err)
+		return quoting(client.Quotes().Health, probeFailure(subject, cfg, err))
 	}
 
 	if err := client.ProbeLookup(ctx, pipeline.UnknownID()); err != nil {
@@ -100,6 +101,14 @@ func checkReady(ctx context.Context, subject findingSubject, client *forward.Cli
 	}
 	return subject.ok("%s accepts connections (--dry-request tests the path, FORWARD_HEALTH_PATH tests readiness)",
 		client.Target())
+}
+
+// quoting adds the service's failing answer, if there is one, to a finding.
+func quoting(answer string, f finding) finding {
+	if answer != "" {
+		f.Message += "; response: " + answer
+	}
+	return f
 }
 
 // checkSearch searches for a made-up message. Only an echo keeps the queue from starting. Other errors are warnings,

@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"regexp"
@@ -10,11 +11,15 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"rabbitonce/proxy/internal/request/proxyprobe"
 	"rabbitonce/proxy/status"
 )
 
 // problemLogInterval limits how often a changed problem is logged: error texts often differ for every failed operation.
 const problemLogInterval = 10 * time.Second
+
+// serviceName is the name of the dependency that may start after this process.
+const serviceName = "service"
 
 // maxLoggedKinds bounds what a dependency remembers of one outage.
 const maxLoggedKinds = 16
@@ -43,6 +48,7 @@ type Dependency struct {
 
 	mu          sync.Mutex
 	state       status.Dependency
+	wasUp       bool
 	lastProblem string
 	lastKind    string // of lastProblem
 	loggedAt    time.Time
@@ -90,6 +96,7 @@ func (d *Dependency) Up() {
 	d.log.Info(upMessage(d.name, firstTry), "part", d.name, "after", downFor.String())
 
 	d.state = status.Dependency{Up: true, Since: time.Now()}
+	d.wasUp = true
 	d.gauge.Set(1)
 }
 
@@ -134,7 +141,13 @@ func (d *Dependency) logProblemLocked(problem, why string) {
 	if why != "" {
 		attributes = append(attributes, "why", why)
 	}
-	d.log.Warn("waiting", attributes...)
+
+	level := slog.LevelWarn
+	mayBeStarting := d.name == serviceName && why == "" && !d.wasUp && time.Since(d.state.Since) < proxyprobe.StartGrace
+	if mayBeStarting { // its notice warns if this lasts
+		level = slog.LevelInfo
+	}
+	d.log.Log(context.Background(), level, "waiting", attributes...)
 }
 
 // Suspend marks the dependency as down because of a [Pause]. A pause is intended, so nothing is logged.

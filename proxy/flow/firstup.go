@@ -10,7 +10,7 @@ func upMessage(dependency string, firstTry bool) string {
 	switch dependency {
 	case "store":
 		return "connected to the store"
-	case "service":
+	case serviceName:
 		return "posting messages to the service"
 	case "consumer":
 		return "consuming the queue"

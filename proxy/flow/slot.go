@@ -23,20 +23,40 @@ func (s *Slot) Admit(ctx context.Context) error {
 		limiter.opts.AddWaiting(1)
 		defer limiter.opts.AddWaiting(-1)
 
-		if s.hasTurn {
-			limiter.Pacer.RestartSchedule()
-		}
-
 		if err := limiter.requests.Take(ctx); err != nil {
+			return err
+		}
+		if err := s.resumeTurn(ctx); err != nil {
+			limiter.requests.Release()
 			return err
 		}
 	}
 	s.admitted = true
 
-	if limiter.throttle.holdsBack() || !limiter.opts.Service.IsOpen() {
+	return s.checkHeldBack()
+}
+
+func (s *Slot) resumeTurn(ctx context.Context) error {
+	if !s.hasTurn {
+		return nil
+	}
+	return s.limiter.Pacer.Resume(ctx)
+}
+
+func (s *Slot) checkHeldBack() error {
+	if s.limiter.throttle.holdsBack() || !s.limiter.opts.Service.IsOpen() {
 		return ErrHeldBack
 	}
 	return nil
+}
+
+// LendTurn lets calls, such as a health check, use the slot's turn of FORWARD_RATE, and waits for the next. No other
+// message passes meanwhile. It fails like Admit. The slot must have a turn.
+func (s *Slot) LendTurn(ctx context.Context, calls func(context.Context)) error {
+	if err := s.limiter.Pacer.Lend(ctx, calls); err != nil {
+		return err
+	}
+	return s.checkHeldBack()
 }
 
 // StartRequest counts a request against FORWARD_RATE, at most once per slot.
@@ -47,7 +67,7 @@ func (s *Slot) StartRequest() {
 	}
 }
 
-// BeginSearch lets other requests start during a search, whose requests each wait for FORWARD_RATE. The slot keeps only
+// BeginSearch lets other requests start during a search or lookup, whose requests each wait for FORWARD_RATE. The slot keeps only
 // its place among the workers. Without a rate, nothing changes.
 func (s *Slot) BeginSearch() {
 	if !s.hasTurn {

@@ -31,3 +31,11 @@ func (t *renewingTransport) Post(ctx context.Context, request *forward.Request) 
 	}
 	return t.Transport.Post(ctx, request)
 }
+
+// needsLogin reports whether a login must precede the next message. That includes the one that Post would ask for.
+func (w *wiring) needsLogin() bool {
+	if login := w.cfg.Forward.Login; login != nil && w.limiter.Holds.Level() != brake.Off {
+		login.Renew()
+	}
+	return w.client.NeedsLogin()
+}

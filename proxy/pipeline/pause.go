@@ -8,6 +8,7 @@ import (
 // Pause stops consumption until the reason is removed. It does not wait for the queue to drain.
 func (q *Queue) Pause(reason status.PauseReason) {
 	added := q.loop.Pause.Begin(reason)
+	q.hurryDuringPreStop()
 	if added {
 		q.log.Info("paused", "why", reason.String())
 	}
@@ -16,9 +17,15 @@ func (q *Queue) Pause(reason status.PauseReason) {
 // Resume removes reasons for a pause. Consumption continues when no reason is left.
 func (q *Queue) Resume(reasons ...status.PauseReason) {
 	removed := q.loop.Pause.End(reasons...)
+	q.hurryDuringPreStop()
 	for _, reason := range removed {
 		q.log.Info("resumed", "why", reason.String())
 	}
+}
+
+// hurryDuringPreStop frees health checks from FORWARD_RATE while the service's container stops. They would miss its restart.
+func (q *Queue) hurryDuringPreStop() {
+	q.loop.Limiter.Pacer.SetHurried(q.loop.Pause.Has(status.PausePreStop))
 }
 
 // Pauses returns the state of the requested pauses.

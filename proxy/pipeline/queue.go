@@ -62,6 +62,10 @@ type feature interface {
 func (q *Queue) Run(abortCtx, drainCtx context.Context) {
 	defer q.loop.Pause.MarkStopped()
 
+	// A shutdown has no time for the turns of the health checks that settle its last answers.
+	stopHurry := context.AfterFunc(drainCtx, func() { q.loop.Limiter.Pacer.SetHurried(true) })
+	defer stopHurry()
+
 	stopMember := q.member.Start(q.activity)
 	defer stopMember()
 

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"time"
 
+	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/request/pace"
 	"rabbitonce/proxy/status"
 )
 
@@ -42,6 +44,10 @@ func (q *Queue) Status() status.Queue {
 	}
 	if len(requests) > 0 {
 		s.Oldest = &requests[0].Since // the list is sorted oldest first
+	}
+
+	if s.Service.Pending() && q.cfg.Forward.Rate > 0 {
+		s.Service.Why = pace.WhyStarting
 	}
 
 	if s.Brake != nil {
@@ -85,6 +91,9 @@ func (q *Queue) Status() status.Queue {
 	}
 	return s
 }
+
+// Quotes returns the service's failing answers to the latest health check and search. /status must not have them.
+func (q *Queue) Quotes() forward.Quotes { return q.client.Quotes() }
 
 // Dependencies are what a queue needs besides the store.
 type Dependencies struct {

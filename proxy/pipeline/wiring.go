@@ -163,6 +163,7 @@ func (w *wiring) build() (err error) {
 	w.outages = w.newOutageWatch()
 	w.waits = w.newWaits()
 	w.limiter = w.newLimiter()
+	w.client.SetTurns(w.limiter.Pacer)
 	w.search = w.newSearch()
 	w.refusals = refusal.NewBudget()
 	w.member = w.newMember()

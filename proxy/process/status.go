@@ -175,6 +175,7 @@ func (p *Process) completeSnapshot(s *status.Snapshot, index int) {
 
 	s.Recent = p.History.Recent(index)
 	s.Failures = p.Queues[index].RecentFailures()
+	s.Quotes = p.Queues[index].Quotes()
 	s.Ordered = settings.Ordering.Enabled()
 	s.HasHealthPath = settings.Forward.HealthPath != ""
 }

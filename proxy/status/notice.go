@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/base/remedy"
 )
@@ -37,6 +38,7 @@ type Snapshot struct {
 	Replicas []Replica // nil unless they were read for the page
 
 	HasHealthPath bool
+	Quotes        forward.Quotes `json:"-"` // empty if the client may not see the service's responses
 }
 
 // Notice explains a condition of a queue to an operator who does not know rabbitonce. The page, `inspect QUEUE` and
@@ -198,6 +200,14 @@ func (s *Snapshot) find(candidates []Condition) []Notice {
 		notices = append(notices, *notice)
 	}
 	return notices
+}
+
+// quoting adds the service's answer to the error of a notice, which may be nil.
+func quoting(answer string, notice *Notice) *Notice {
+	if notice != nil && answer != "" {
+		notice.Said += "; response: " + answer
+	}
+	return notice
 }
 
 // Clock formats a time of day in UTC, the zone of the log.

@@ -30,12 +30,12 @@ func searchUntrusted(s *Snapshot) *Notice {
 		meanwhile = "A message with an unknown outcome waits, and holds the messages behind it."
 	}
 
-	return s.Search.ifDown(Notice{
+	return quoting(s.Quotes.Search, s.Search.ifDown(Notice{
 		What:      "the service's search cannot be trusted",
 		Meanwhile: meanwhile,
 		Remedy: "Correct what the error names. If the latest work was only deleted, the next success ends this. " +
 			"To decide about each waiting message yourself, set FORWARD_ON_UNKNOWN=deadletter and restart rabbitonce.",
-	})
+	}))
 }
 
 // searchFailsUnused returns a notice if the search fails a test, but no message waits for it.
@@ -48,19 +48,19 @@ func searchFailsUnused(s *Snapshot) *Notice {
 
 	switch s.Search.Why {
 	case WhySearchBroken:
-		return s.Search.ifDown(Notice{
+		return quoting(s.Quotes.Search, s.Search.ifDown(Notice{
 			What:      "the service's search cannot be trusted",
 			Meanwhile: meanwhile,
 			Remedy:    "Correct what the error names. If the latest work was only deleted, the next success ends this.",
-		})
+		}))
 	case WhySearchUntestable:
-		return s.Search.ifDown(Notice{
+		return quoting(s.Quotes.Search, s.Search.ifDown(Notice{
 			Severity:  SeverityInfo,
 			What:      "the service's search cannot be tested now",
 			Meanwhile: meanwhile,
 			Remedy: "Nothing, if the service has purged its finished work or is under maintenance. " +
 				"Otherwise correct what the error names.",
-		})
+		}))
 	default:
 		return nil
 	}

@@ -141,6 +141,7 @@ func (c *Cache) failLocked(name string, failure *Error, at time.Time) {
 func (c *Cache) acceptLocked() {
 	if c.current.verdict == untested {
 		c.current.verdict = accepted
+		c.current.hasWorked = true
 	}
 
 	laterLoginFailed := c.failure != nil && c.failure.kind != useless

@@ -7,14 +7,21 @@ type Error struct {
 	Problem string
 	Advice  string
 
-	kind       failureKind
-	retryAfter time.Duration // of a 429
+	kind         failureKind
+	sessionEnded bool
+	retryAfter   time.Duration // of a 429
 }
 
 func (e *Error) Error() string { return e.Problem + "; " + e.Advice }
 
 // Why is the reason, in /status, of a queue that waits for its login.
 func (*Error) Why() string { return "login" }
+
+// IsOutage reports whether the login's server has failed to judge the login, which may end by itself.
+func (e *Error) IsOutage() bool { return e.kind == unclear || e.kind == unreached }
+
+// IsSessionEnd reports whether a session that has worked has ended, and only the next login is yet to come.
+func (e *Error) IsSessionEnd() bool { return e.sessionEnded }
 
 // LoginRemedy says what the operator can do.
 func (e *Error) LoginRemedy() string { return e.Advice }

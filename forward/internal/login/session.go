@@ -30,6 +30,7 @@ type Session struct {
 	renewAt       time.Time // zero for never
 	awaitsRenewal bool      // requests wait for the login that renews it
 	verdict       verdict
+	hasWorked     bool // the verdict is or was accepted
 }
 
 // verdict is what the service has made of a session. It only moves forward.

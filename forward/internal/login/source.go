@@ -78,6 +78,15 @@ func (s *Source) Session(ctx context.Context, purpose Purpose) (*Session, error)
 	return known.session, nil
 }
 
+// NeedsLogin reports whether Session would start a login, or wait for one.
+func (s *Source) NeedsLogin() bool {
+	s.cache.mu.Lock()
+	defer s.cache.mu.Unlock()
+
+	current := s.stateLocked()
+	return current.startsLogin() || current.awaitsLogin()
+}
+
 func (s *Source) factsLocked() facts {
 	c := s.cache
 	return facts{session: c.current, failsHealth: c.current == s.failsHealth, loginRuns: c.running != nil, pausedUntil: c.pausedUntil}
@@ -136,9 +145,11 @@ func (s *Source) problemLocked() *Error {
 	case s.cache.failure != nil:
 		return s.cache.failure
 	case s.cache.running != nil:
-		return &Error{Problem: subject + " has not answered yet", Advice: checkServer}
+		return &Error{Problem: subject + " has not answered yet", Advice: checkServer, kind: unclear}
 	}
-	return &Error{Problem: subject + " works, but its sessions fail the health check", Advice: checkRights}
+
+	hasWorked := s.cache.current != nil && s.cache.current.hasWorked
+	return &Error{Problem: subject + " works, but its sessions fail the health check", Advice: checkRights, sessionEnded: hasWorked}
 }
 
 // NoteSuccess notes that the service has done work with a session.

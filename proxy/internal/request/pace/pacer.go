@@ -1,8 +1,11 @@
-// Package pace spaces the requests of a queue by FORWARD_RATE, and shares that rate between messages and searches.
+// Package pace spaces the requests of a queue by FORWARD_RATE, and shares that rate between messages, searches and
+// other calls.
 package pace
 
 import (
 	"context"
+	"slices"
+	"sync"
 	"time"
 
 	"rabbitonce/proxy/backoff"
@@ -11,6 +14,9 @@ import (
 
 // pacerSlack is how much time lost to a busy machine or a slow store the pacer makes up for.
 const pacerSlack = 200 * time.Millisecond
+
+// maxYields is how often the turn's holder lets calls go first. They may show an outage, but must not starve messages.
+const maxYields = 3
 
 // Pacer spaces requests by FORWARD_RATE. One caller at a time has the turn to start a request. A turn that ends without
 // a request does not count against the rate.
@@ -26,24 +32,32 @@ type Pacer struct {
 	// Guarded by turn:
 	line          wait.Semaphore // of the turn's holder
 	searchWasLast bool           // the latest request came from the line of searches
-	next          time.Time      // earliest start of the next request
 	idleAfter     time.Time      // a caller that arrives later than this finds the queue idle
 	restarts      bool           // the schedule begins again with the next request
+
+	mu          sync.Mutex
+	next        time.Time // earliest start of the next request, apart from calls
+	afterCalls  time.Time // one interval after the latest call that is booked
+	afterHolder time.Time // one interval after the time that the turn's holder has booked; zero if it has none
+	pausedUntil time.Time // no call starts earlier
+	isHurried   bool
+	pauseEnded  chan struct{} // closed and replaced to wake the calls that wait for pausedUntil
+	hurried     chan struct{} // likewise for those that wait for their time
 }
 
 // New returns a pacer for this many requests per second. 0 is unlimited.
 func New(perSecond float64, inFlight wait.Semaphore) *Pacer {
+	p := &Pacer{pauseEnded: make(chan struct{}), hurried: make(chan struct{})}
 	if perSecond == 0 {
-		return &Pacer{}
+		return p
 	}
 
-	return &Pacer{
-		interval: time.Duration(float64(time.Second) / perSecond),
-		turn:     make(wait.Semaphore, 1),
-		inFlight: inFlight,
-		messages: make(wait.Semaphore, 1),
-		searches: make(wait.Semaphore, 1),
-	}
+	p.interval = time.Duration(float64(time.Second) / perSecond)
+	p.turn = make(wait.Semaphore, 1)
+	p.inFlight = inFlight
+	p.messages = make(wait.Semaphore, 1)
+	p.searches = make(wait.Semaphore, 1)
+	return p
 }
 
 // Interval returns the time between two requests, or 0 if the rate is unlimited.
@@ -72,15 +86,69 @@ func (p *Pacer) waitIn(ctx context.Context, line wait.Semaphore) error {
 		p.RestartSchedule()
 	}
 
-	remaining := time.Until(p.next)
-	if remaining <= 0 {
-		return nil
-	}
-	if err := backoff.Sleep(ctx, remaining); err != nil {
+	if err := p.awaitTime(ctx); err != nil {
 		p.PassTurn()
 		return err
 	}
 	return nil
+}
+
+// awaitTime sleeps until the rate allows the holder's request, and books that time, so that no call takes it during
+// the claim. The caller must have the turn.
+func (p *Pacer) awaitTime(ctx context.Context) error {
+	p.cancelBooking()
+
+	for yields := 0; yields < maxYields && p.untilFree() > 0; yields++ {
+		if err := backoff.Sleep(ctx, p.untilFree()); err != nil {
+			return err
+		}
+	}
+
+	remaining := p.book()
+	if remaining <= 0 {
+		return nil
+	}
+	return backoff.Sleep(ctx, remaining)
+}
+
+func (p *Pacer) untilFree() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	return time.Until(latest(p.next, p.afterCalls))
+}
+
+// book keeps the earliest free time for the turn's holder, and returns how far off it is.
+func (p *Pacer) book() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	p.next = latest(p.next, p.afterCalls)
+	p.afterHolder = latest(p.next, time.Now()).Add(p.interval)
+	return time.Until(p.next)
+}
+
+func (p *Pacer) cancelBooking() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	p.afterHolder = time.Time{}
+}
+
+// Lend lets calls use the time of the turn's holder, and then waits for another. The caller must have the turn, and
+// keeps it even after an error.
+func (p *Pacer) Lend(ctx context.Context, calls func(context.Context)) error {
+	p.cancelBooking()
+	calls(ctx)
+
+	return p.Resume(ctx)
+}
+
+// Resume follows a delay of the turn's holder, in which calls may have started. It waits until the holder's request is
+// an interval away from those. The caller must have the turn, and keeps it even after an error.
+func (p *Pacer) Resume(ctx context.Context) error {
+	p.RestartSchedule()
+	return p.awaitTime(ctx)
 }
 
 // UseTurn counts a request against the rate, and lets the next caller have the turn.
@@ -88,6 +156,14 @@ func (p *Pacer) UseTurn() {
 	if p.interval == 0 {
 		return
 	}
+
+	p.advanceSchedule()
+	p.PassTurn()
+}
+
+func (p *Pacer) advanceSchedule() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 
 	now := time.Now()
 	tooFarBehind := now.Sub(p.next) > max(p.interval, pacerSlack)
@@ -102,8 +178,6 @@ func (p *Pacer) UseTurn() {
 	if p.next.Before(now) { // while the pacer catches up, every caller arrives after its time
 		p.idleAfter = now.Add(p.interval)
 	}
-
-	p.PassTurn()
 }
 
 // RestartSchedule puts a full interval after the next request, however late that request is. Time in which the queue
@@ -112,7 +186,11 @@ func (p *Pacer) RestartSchedule() { p.restarts = true }
 
 // PassTurn lets the next caller have the turn, without counting a request.
 func (p *Pacer) PassTurn() {
+	p.cancelBooking()
+
 	line := p.line
 	p.turn.Release()
 	line.Release()
 }
+
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }

@@ -27,7 +27,7 @@ func (p *Pacer) WaitAsSearch(ctx context.Context) error {
 // isMessageDue reports whether the next request is owed to a message. Many messages end their turn without a request, as
 // duplicates do, so they get one interval to find one that needs it. The caller must have the turn.
 func (p *Pacer) isMessageDue() bool {
-	return p.searchWasLast && len(p.messages) > 0 && time.Since(p.next) < p.interval
+	return p.searchWasLast && len(p.messages) > 0 && -p.untilFree() < p.interval
 }
 
 // StartSearch waits until one request of a search may start, and counts it as in flight until release is called. At the
@@ -41,12 +41,17 @@ func (p *Pacer) StartSearch(ctx context.Context, deadline time.Time, shift time.
 	defer cancel()
 
 	err = p.waitShifted(turnCtx, shift)
-	if err == nil {
+	hasTurn := err == nil
+	if hasTurn {
 		defer p.UseTurn()
 	}
 
+	isBusy := len(p.inFlight) == cap(p.inFlight)
 	if err := p.inFlight.Take(ctx); err != nil {
 		return nil, err
+	}
+	if hasTurn && isBusy {
+		_ = p.Resume(turnCtx) //nolint:errcheck // at the deadline the request starts anyway
 	}
 	return p.inFlight.Release, nil
 }
@@ -78,19 +83,22 @@ func (p *Pacer) waitShifted(ctx context.Context, shift time.Duration) error {
 		return err
 	}
 	p.RestartSchedule()
-
-	if err := backoff.Sleep(ctx, shift); err != nil {
-		p.PassTurn()
-		return err
+	if shift == 0 {
+		return nil
 	}
-	return nil
+
+	err := p.Lend(ctx, func(ctx context.Context) { sleepUntil(ctx, time.Now().Add(shift), nil) })
+	if err != nil {
+		p.PassTurn()
+	}
+	return err
 }
 
 func (p *Pacer) isIdle() bool {
 	select {
 	case p.turn <- struct{}{}:
 		defer p.turn.Release()
-		return !time.Now().Before(p.next)
+		return p.untilFree() <= 0
 	default:
 		return false
 	}

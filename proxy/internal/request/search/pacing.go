@@ -10,9 +10,7 @@ import (
 )
 
 const (
-	// maxWait limits the wait before one request for a message in doubt. The whole search must end before the broker's
-	// consumer timeout takes the delivery back.
-	maxWait = 2 * time.Minute
+	maxWait = pace.MaxWait // before one request for a message in doubt
 
 	// A test waits this long for spare capacity. It then takes a turn, so that a backlog cannot hide a fault.
 	spareIntervals = 50
@@ -22,7 +20,7 @@ const (
 // sender decides when a request is made, and may repeat it.
 type sender func(ctx context.Context, request func(context.Context) error) error
 
-// sendOnce is the sender that never waits.
+// sendOnce is the sender that leaves the waiting to the client, and repeats nothing.
 func sendOnce(ctx context.Context, request func(context.Context) error) error {
 	err := request(ctx)
 	if retryAfter, refused := asRefusal(err); refused {
@@ -49,7 +47,7 @@ func (p *pacing) send(ctx context.Context, request func(context.Context) error) 
 // hurry is the sender that waits only after a refusal.
 func (p *pacing) hurry(ctx context.Context, request func(context.Context) error) error {
 	p.hasHurried = true
-	return p.sendBy(ctx, time.Now(), request)
+	return p.sendBy(pace.Hurried(ctx), time.Now(), request)
 }
 
 // rest leaves a turn unused after hurried requests. If the rate limit refused the resend, the search would begin anew.
@@ -80,7 +78,7 @@ func (p *pacing) sendBy(ctx context.Context, latest time.Time, request func(cont
 		if err != nil {
 			return err
 		}
-		result := request(ctx)
+		result := request(pace.WithTurn(ctx))
 		release()
 
 		again, err := p.refusals.note(result)
@@ -139,8 +137,13 @@ func (r *Resolver) sendTest(ctx context.Context, request func(context.Context) e
 		if r.opts.Idle() {
 			return Postponed{}
 		}
-		return request(ctx)
+		return request(pace.WithTurn(ctx))
 	})
+}
+
+// hurryTest is the sender of a test whose session has ended.
+func (r *Resolver) hurryTest(ctx context.Context, request func(context.Context) error) error {
+	return r.refusals.outwait(pace.Hurried(ctx), request)
 }
 
 // outwait is a sender for callers that keep no message waiting. It sits out every pause that leaves ctx time for more.

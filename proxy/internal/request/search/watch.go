@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"sync"
 	"time"
 
@@ -17,8 +18,12 @@ const (
 	// tick is how often new witnesses are saved.
 	tick = time.Second
 	// The search is tested after busyInterval if there is a new success or a fault, and otherwise after quietInterval.
+	// Some services allow only a thousand calls a day.
 	busyInterval  = 10 * time.Second
-	quietInterval = time.Minute
+	quietInterval = time.Hour
+	// A fault that lasts is tested after a tenth of its age, and at least each faultInterval.
+	testsPerFaultAge = 10
+	faultInterval    = 10 * time.Minute
 	// intervalsPerTest keeps the two requests of a test to a tenth of FORWARD_RATE.
 	intervalsPerTest = 20
 	// failureKept is how long the tests include a message whose own search has failed.
@@ -96,8 +101,12 @@ func (r *Resolver) watch(ctx context.Context) {
 			wanted = r.witnesses.newest()
 		}
 
-		spaced := r.search.sentBy(r.sendTest, r.refusals.outwait)
+		spaced := r.search.sentBy(r.sendTest, r.hurryTest)
 		err := r.inOneSession(ctx, spaced, func(search *Search) error { return r.test(ctx, search, wanted) })
+		if isSessionEnd(err) { // a session can be shorter than a paced test, and the next login may have to pause
+			err = Postponed{}
+		}
+
 		r.excused.Store(r.isExcused(ctx, wanted, err))
 		r.report(ctx, err)
 
@@ -111,12 +120,22 @@ func (r *Resolver) watch(ctx context.Context) {
 func (r *Resolver) testInterval() time.Duration {
 	latest := r.witnesses.newest()
 	hasNews := latest != nil && !latest.seen
-	allowedByRate := intervalsPerTest * r.opts.Pacer.Interval()
+	state := r.opts.State.Status()
 
-	if hasNews || !r.opts.State.Status().Up {
-		return max(busyInterval, allowedByRate)
+	pause := quietInterval
+	switch {
+	case !state.Up:
+		unchangedFor := time.Since(state.Since)
+		if hasNews {
+			unchangedFor = min(unchangedFor, r.witnesses.age(*latest))
+		}
+		pause = min(unchangedFor/testsPerFaultAge, faultInterval)
+	case hasNews:
+		pause = busyInterval
 	}
-	return max(quietInterval, allowedByRate)
+
+	allowedByRate := intervalsPerTest * r.opts.Pacer.Interval()
+	return max(pause, busyInterval, allowedByRate)
 }
 
 // test returns the fault of the search, if it has one. wanted is nil if no success is known.
@@ -133,7 +152,7 @@ func (r *Resolver) test(ctx context.Context, search *Search, wanted *witness) er
 }
 
 // isExcused reports whether a sound search would have failed a test too: the application has purged the work that the
-// search once showed, or its health path fails, as during maintenance.
+// search once showed, or its health path shows an outage, such as maintenance.
 func (r *Resolver) isExcused(ctx context.Context, wanted *witness, fault error) bool {
 	switch {
 	case fault == nil:
@@ -148,12 +167,27 @@ func (r *Resolver) isExcused(ctx context.Context, wanted *witness, fault error) 
 		return false // the health check is this same search, and new work shows that the service is up
 	}
 
-	healthErr := r.sendTest(ctx, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, busyInterval)
-		defer cancel()
-		return r.opts.Client.Probe(ctx)
-	})
-	return healthErr != nil && !isPostponed(healthErr) && !errors.Is(healthErr, ErrRateLimited)
+	healthErr := r.sendTest(ctx, r.opts.Client.Probe)
+	return healthErr != nil && !isPostponed(healthErr) && !errors.Is(healthErr, ErrRateLimited) && !isDenial(healthErr)
+}
+
+// isDenial reports whether a health check has failed for lack of a login, which does not end by itself as an outage does.
+func isDenial(err error) bool {
+	var login interface{ IsOutage() bool }
+	if errors.As(err, &login) {
+		return !login.IsOutage() && !isSessionEnd(err)
+	}
+
+	var health interface{ HealthStatus() int }
+	if !errors.As(err, &health) {
+		return false
+	}
+	return health.HealthStatus() == http.StatusUnauthorized || health.HealthStatus() == http.StatusForbidden
+}
+
+func isSessionEnd(err error) bool {
+	var login interface{ IsSessionEnd() bool }
+	return errors.As(err, &login) && login.IsSessionEnd()
 }
 
 // retestLastFailure repeats the latest inconclusive search, because a fault may concern only some messages.

@@ -114,6 +114,12 @@ func (h *Handler) acquireForFirst(waiting *waitList, first *entry, waitingSince 
 		return &slot, nil
 	}
 
+	if err := h.prepare(ctx, &slot); err != nil {
+		slot.Release()
+		waiting.remove(first)
+		return nil, err
+	}
+
 	runtime.Gosched() // lets deliveries that have arrived together reach the wait list
 
 	createBatch := func(size int) *batch { return newBatch(h, slot, size) }
@@ -125,6 +131,15 @@ func (h *Handler) acquireForFirst(waiting *waitList, first *entry, waitingSince 
 	abortCtx := first.attempt.AbortCtx
 	h.Handlers.Go(func() { formed.run(abortCtx) })
 	return first, nil
+}
+
+// prepare sends the login that must precede a batch, before its messages are claimed.
+func (h *Handler) prepare(ctx context.Context, slot *flow.Slot) error {
+	preparation := h.Outages.Preparation(delivery.RetryState{}) // a message on its last attempt is sent alone
+	if preparation == nil {
+		return nil
+	}
+	return slot.LendTurn(ctx, preparation)
 }
 
 // awaitFullBatch waits for more messages, for at most a third of the store's claim time. A worker slot often becomes

@@ -93,7 +93,7 @@ func (p *Publisher) publishWithRetries(
 	}
 
 	delays := backoff.Backoff{First: firstPublishDelay, Last: maxPublishDelay}
-	for drainCtx.Err() == nil {
+	for isFirst := true; drainCtx.Err() == nil || isFirst && deservesLateTry(drainCtx, dead); isFirst = false {
 		next, err := try()
 		if err == nil {
 			p.State.Up()
@@ -119,6 +119,13 @@ func (p *Publisher) publishWithRetries(
 
 	refused.noteRequeue()
 	return message.Requeue()
+}
+
+// deservesLateTry reports whether a dead letter gets one try although a shutdown or pause has begun. Its next consumer
+// would know neither the status nor the answer. After a lost session, that consumer publishes it in any case.
+func deservesLateTry(drainCtx context.Context, dead message.DeadLetter) bool {
+	cause := context.Cause(drainCtx)
+	return dead.Status != 0 && (errors.Is(cause, message.ErrDraining) || errors.Is(cause, flow.ErrPaused))
 }
 
 // tryDeadLetterQueue makes one try to publish the dead letter to DEADLETTER_QUEUE. The settlement that it returns

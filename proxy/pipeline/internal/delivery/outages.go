@@ -19,8 +19,10 @@ const postponement = 800 * time.Millisecond
 var errPostponed = errors.New("the service is down")
 
 // Outages notices that the service is down although its address answers, and closes the service's gate. Package outage
-// implements it for a service behind a proxy. Every method may send a probe, and returns when ctx ends.
+// implements it for a service behind a proxy. A method with a ctx may send a probe, and returns when ctx ends.
 type Outages interface {
+	// Preparation returns the requests that need a turn of FORWARD_RATE before a message in this state, or nil.
+	Preparation(state RetryState) func(context.Context)
 	// Admits reports whether a message in this state may be sent now.
 	Admits(ctx context.Context, state RetryState) bool
 	// Explain returns the likely cause of an answer. It is called for every answer, while the worker slot is held.
@@ -87,6 +89,8 @@ func (s *Sender) afterNotAdmitted(err error) message.Next {
 	m := a.Message
 
 	switch {
+	case errors.Is(err, errUnprepared):
+		return s.prepareAndRestart()
 	case errors.Is(err, errCallExpired):
 		return message.Requeue()
 	case errors.Is(err, errRetryHeld):

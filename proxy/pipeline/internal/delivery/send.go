@@ -26,6 +26,9 @@ type Sender struct {
 
 	took time.Duration // from the start of the request to its end
 
+	preparation  func(context.Context) // what must precede the request: see prepare.go
+	preparations int
+
 	answer *forward.Answer // of a success whose message has a caller
 }
 
@@ -41,7 +44,12 @@ func (s *Sender) admit(record dedup.Record, age time.Duration, r rules) error {
 	if err := s.checkRepeat(record.Unknown); err != nil {
 		return err
 	}
-	return s.checkOutage(retryStateOf(record, age, r))
+
+	state := retryStateOf(record, age, r)
+	if err := s.checkPrepared(state); err != nil {
+		return err
+	}
+	return s.checkOutage(state)
 }
 
 // release gives back what admit has taken. It may be called more than once.

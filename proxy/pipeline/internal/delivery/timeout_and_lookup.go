@@ -132,19 +132,20 @@ func (l *lookup) run() message.Next {
 // askWithinRate asks the resolver, and counts that against FORWARD_RATE. After "never done", the rate allows the POST.
 func (l *lookup) askWithinRate() (forward.Finding, error) {
 	a := l.attempt
-	if !a.deliverer.Cfg.Forward.Searches() {
-		a.slot.StartRequest() // the lookup and its POST count as one request
+	if a.deliverer.Cfg.Forward.OnUnknown != forward.UnknownLookup {
+		a.slot.StartRequest() // for the POST that may follow, because a table gets no request
 		return l.ask()
 	}
 
-	a.ownSlot.BeginSearch() // a search excludes batches, which have other slots
+	slot := a.pacedSlot() // a message that needs a lookup has left its batch
+	slot.BeginSearch()
 	finding, err := l.ask()
 	if finding != forward.NeverDone {
 		return finding, err
 	}
 
 	// The claim that follows sets a new deadline, and notices if another holder has come between.
-	if err := a.ownSlot.AwaitResend(a.DrainCtx); err != nil {
+	if err := a.Sender.awaitResend(slot); err != nil {
 		return forward.NoAnswer, err
 	}
 	return forward.NeverDone, nil

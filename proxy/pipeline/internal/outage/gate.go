@@ -61,6 +61,9 @@ func (w *Watch) checkService(ctx context.Context) error {
 	err := w.checkAddress(ctx)
 	changed := w.rememberAddressError(err)
 	if err == nil {
+		if w.probe.UsesHealthPath() {
+			w.noteSignOfLife()
+		}
 		return w.probe.CheckScript(ctx) // a FastCGI address can answer although its script is missing
 	}
 	if !changed || !w.probe.UsesHealthPath() {

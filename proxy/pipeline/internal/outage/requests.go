@@ -6,24 +6,36 @@ import (
 	"time"
 
 	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/request/pace"
 	"rabbitonce/proxy/internal/request/proxyprobe"
 	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/pipeline/internal/service"
 )
 
 // signOfLifeTTL is how long after a sign of life from the service a message's last attempt needs no probe first.
+// FORWARD_RATE adds one interval: a probe would use the message's turn, and be that old too when the message leaves.
 const signOfLifeTTL = time.Second
+
+// Preparation returns the requests that must precede a message under FORWARD_RATE, or nil: a probe, or else a login.
+func (w *Watch) Preparation(state delivery.RetryState) func(context.Context) {
+	switch {
+	case w.cfg.Rate == 0:
+		return nil
+	case w.needsProbe(state):
+		return func(ctx context.Context) { w.probeNow(ctx, generalDoubt) }
+	case w.needsLogin():
+		return w.logIn
+	}
+	return nil
+}
 
 // Admits reports whether a message may be sent now. During an outage, one message at a time is admitted as a trial
 // of the service, and the gate closes behind that message.
 //
-// Admits may probe before an attempt whose failure would dead-letter the message.
+// Without FORWARD_RATE, Admits itself sends the probe that Preparation would ask for.
 func (w *Watch) Admits(ctx context.Context, state delivery.RetryState) bool {
-	lastRetry := state.LastChance && !state.First
-	checkHealthFirst := state.LastChance && w.probe.UsesHealthPath()
-	deservesProbe := lastRetry || checkHealthFirst
-	if deservesProbe && w.mayHaveMissedOutage() {
-		w.probeNow(ctx, generalDoubt) // sets w.outage if the service is down
+	if w.cfg.Rate == 0 && w.needsProbe(state) {
+		w.probeNow(pace.Hurried(ctx), generalDoubt) // sets w.outage if the service is down; a claim must not wait for a pause
 	}
 
 	w.mu.Lock()
@@ -37,7 +49,7 @@ func (w *Watch) Admits(ctx context.Context, state delivery.RetryState) bool {
 	if trialDue {
 		// Spare a message on its last retry, because a failed trial would dead-letter it. A presumed outage spares no
 		// message, because nothing but a trial can end it.
-		spareMessage := lastRetry && !w.outage.presumed
+		spareMessage := state.LastChance && !state.First && !w.outage.presumed
 		if spareMessage {
 			return false // the gate stays open, so that a message with attempts left becomes the trial
 		}
@@ -48,12 +60,30 @@ func (w *Watch) Admits(ctx context.Context, state delivery.RetryState) bool {
 	return trialDue
 }
 
-// mayHaveMissedOutage reports whether a probe could find an outage that is not known yet.
-func (w *Watch) mayHaveMissedOutage() bool {
+// needsProbe reports whether an outage that is not known yet would dead-letter a message, and a probe could find it.
+func (w *Watch) needsProbe(state delivery.RetryState) bool {
+	isWorthProbe := state.LastChance && (!state.First || w.probe.UsesHealthPath())
+	if !isWorthProbe {
+		return false
+	}
+
+	ttl := signOfLifeTTL
+	if w.cfg.Rate > 0 {
+		ttl += time.Duration(float64(time.Second) / w.cfg.Rate)
+	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	return w.trust != ignored && w.outage == nil && time.Since(w.lastSeenUp) >= signOfLifeTTL
+	return w.trust != ignored && w.outage == nil && time.Since(w.lastSeenUp) >= ttl
+}
+
+// noteSignOfLife notes a health check that has passed.
+func (w *Watch) noteSignOfLife() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	w.lastSeenUp = time.Now()
 }
 
 // Explain returns the likely cause of the answer to a request that started at began. If an outage could explain the
@@ -83,6 +113,8 @@ func (w *Watch) Explain(ctx context.Context, result forward.Result, began time.T
 		return w.explainUnlisted(ctx, result)
 	case w.isSuspect(result):
 		return w.explainSuspect(ctx, result)
+	case result.HealthFails: // this rejection stands, but the next messages must wait
+		w.IsDown(ctx)
 	case isFromService(result):
 		w.noteAnswer(result, began)
 	}

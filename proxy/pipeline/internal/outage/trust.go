@@ -118,6 +118,7 @@ func (w *Watch) testProbe(ctx context.Context) {
 				"proxy", probed.Proxy, "probe", probed.Text)
 		}
 		w.trust = trusted
+		w.lastSeenUp = time.Now()
 		w.warnings.Clear(probeIsWrong)
 		w.warnings.Clear(probeEndsAtProxy)
 	case proxyprobe.Down:

@@ -57,13 +57,13 @@ func startSearching(s *scene) {
 	s.pass(time.Minute)
 }
 
-// searchThat lets the application answer every GET in this way for 7 minutes, while the queue is idle.
+// searchThat lets the application answer every GET in this way while the queue is idle, until 7 minutes after the hourly test.
 func searchThat(answer func(world.Request) world.Reply) func(*scene) {
 	return func(s *scene) {
 		startSearching(s)
 
 		s.HandleGet(answer)
-		s.pass(7 * time.Minute)
+		s.pass(time.Hour + 7*time.Minute)
 		s.replicas[0].WantMetric("rabbitonce_search_up", 0)
 
 		s.HandleGet(findsFirstMessage)

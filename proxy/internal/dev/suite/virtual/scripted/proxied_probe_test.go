@@ -245,7 +245,7 @@ func TestAProbeWithoutAnAnswerMeansDownAndDelaysNoStop(t *testing.T) {
 	}{
 		"SIGTERM": {func(r *world.Replica) { r.Stop() }, "0s"},
 		"drain":   {func(r *world.Replica) { r.Admin("POST /drain") }, "0s"},
-		"none":    {func(r *world.Replica) { _ = r.Queues[0].ServiceGate().WaitOutage(context.Background(), 0) }, "4s"},
+		"none":    {func(r *world.Replica) { _ = r.Queues[0].ServiceGate().WaitOutage(context.Background(), 0) }, "9s"},
 	} {
 		runBehind(t, name, likeNginx, withQuickRetries(), func(w *world.World, f *front) {
 			r := startProven(w)

@@ -212,6 +212,7 @@ func TestASlowRateSpacesASearchAndRaisesNoSuspicion(t *testing.T) {
 
 	runSearch(t, "at the lowest rate, within the consumer timeout", func(w *world.World, app *searchApp) {
 		app.startWithWitness("FORWARD_RATE=0.002")
+		w.AwaitRequest("witness", 1) // the health check of the start has had the first turn
 		w.Publish("undone")
 		time.Sleep(29 * time.Minute)
 

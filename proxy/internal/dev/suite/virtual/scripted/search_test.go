@@ -52,18 +52,20 @@ func TestAFaultySearchIsShownAndHoldsOnlyMessagesInDoubt(t *testing.T) {
 		"is cached":          {answers(world.Reply{Header: http.Header{"Age": {"9"}}}), "comes from a cache"},
 		"is cut":             {answers(world.Reply{Raw: "HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n<li>"}), "while the answer was read"},
 		"redirects":          {answers(world.Reply{Status: 302, Header: http.Header{"Location": {"/login"}}}), "redirect to /login"},
-		"hangs":              {answers(world.Reply{Hang: true}), "no complete answer in time"},
+		"hangs":              {answers(world.Reply{Hang: true}), "no complete answer in 10s"},
 	} {
 		runSearch(t, name, func(w *world.World, app *searchApp) {
 			r := app.startWithWitness()
 			app.set(c.faults)
-			time.Sleep(75 * time.Second)
 
 			// The fault shows before any message depends on it. Until then, a blind search looks like a purge.
 			if strings.HasPrefix(c.shown, "does not find") {
+				time.Sleep(time.Hour)
 				r.WantMetric("rabbitonce_search_up", 0)
 				w.WantText("the page", statusPageOf(r), "search cannot be tested now", c.shown)
 			} else {
+				w.Publish("tested")
+				time.Sleep(75 * time.Second)
 				app.wantFault(r, c.shown)
 			}
 
@@ -353,7 +355,7 @@ func TestTheTestsOfASearchAreFew(t *testing.T) {
 		}
 		quietMinutes := func() { time.Sleep(2 * time.Minute) }
 
-		w.Want("when quiet", getsDuring(quietMinutes), 4)
+		w.Want("when quiet", getsDuring(quietMinutes), 0)
 		w.Want("at most 14 when busy", getsDuring(func() { app.keepBusy(60) }) <= 14, true)
 
 		r.SetPaused(true)
