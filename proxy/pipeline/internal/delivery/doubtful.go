@@ -2,6 +2,9 @@ package delivery
 
 import (
 	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hkdf"
 	"crypto/sha256"
 	"fmt"
 	"strings"
@@ -16,18 +19,23 @@ import (
 // After a doubtful rejection (forward/doubtful.go), a message is searched for and sent once more, because the error may
 // pass. After the second in a row, it is searched for and rejected.
 //
-// The copies of a message take turns at its record, so they share the count in a memo. The memo also has one line of
-// the answer, for the dead letter of a copy that has made no request. If the memo is lost, the message only gets more
-// attempts.
+// The copies of a message take turns at its record, so they share the count in a memo. If the memo is lost, the message
+// only gets more attempts.
+//
+// The memo also has one line of the answer, for the dead letter of a copy that has made no request. That line can quote
+// the message, and the store must show no payload. So it is encrypted, with a key that only the message's body yields.
 
 // rejectionsToGiveUp doubtful rejections in a row end a message.
 const rejectionsToGiveUp = 2
+
+// maxSealedLine leaves room in the memo for its numbers, and for the cipher's nonce and tag.
+const maxSealedLine = dedup.MaxMemo - 64
 
 // rejections describes the doubtful rejections in a row with which a record's requests end. The zero value means none.
 type rejections struct {
 	count  int
 	status int    // of the latest
-	line   string // of the latest
+	sealed string // a line of the latest answer: see sealLine
 }
 
 // readRejections sets the attempt's rejections from the memo, if the claim leads to a search or a dead letter.
@@ -67,7 +75,7 @@ func (r *Recorder) countRejection(result forward.Result) {
 	counted := rejections{
 		count:  a.rejections.count + 1,
 		status: result.Status,
-		line:   answer.FirstLine(cause.Of(string(result.Response()))),
+		sealed: sealLine(a.Message, answer.FirstLine(cause.Of(string(result.Response())))),
 	}
 	memo := counted.encode(attemptName(a.Claim.Record, a.Claim.Record.Attempts))
 
@@ -87,15 +95,14 @@ func (a *Attempt) addLastAnswer(deadLetter *message.DeadLetter) {
 	anotherCopyWasRejected := a.rejections.count >= rejectionsToGiveUp && deadLetter.Status != a.rejections.status
 	if anotherCopyWasRejected {
 		deadLetter.Status = a.rejections.status
-		deadLetter.Response = []byte(a.rejections.line)
+		deadLetter.Response = openLine(a.Message, a.rejections.sealed)
 		deadLetter.Problem = ""
 	}
 }
 
 // encode returns the text of the memo, which is a stored format. attempt names the latest rejected request.
 func (r rejections) encode(attempt string) string {
-	memo := fmt.Sprintf("%s\n%d %d\n%s", attempt, r.count, r.status, r.line)
-	return strings.ToValidUTF8(memo[:min(len(memo), dedup.MaxMemo)], "")
+	return fmt.Sprintf("%s\n%d %d\n%s", attempt, r.count, r.status, r.sealed)
 }
 
 // parseRejections undoes encode. It returns the zero value if the memo is unreadable, or names another attempt.
@@ -105,12 +112,53 @@ func parseRejections(memo, attempt string) rejections {
 		return rejections{}
 	}
 
-	numbers, line, _ := strings.Cut(rest, "\n")
-	parsed := rejections{line: line}
+	numbers, sealed, _ := strings.Cut(rest, "\n")
+	parsed := rejections{sealed: sealed}
 	if _, err := fmt.Sscan(numbers, &parsed.count, &parsed.status); err != nil {
 		return rejections{}
 	}
 	return parsed
+}
+
+// sealLine encrypts the beginning of a line, so that only copies of the message can read it. It returns "" if it cannot.
+func sealLine(m *message.Message, line string) string {
+	aead, err := cipherOf(m)
+	if err != nil {
+		return ""
+	}
+
+	line = strings.ToValidUTF8(line[:min(len(line), maxSealedLine)], "")
+	return string(aead.Seal(nil, nil, []byte(line), nil))
+}
+
+// openLine undoes sealLine. It returns nil for the line of a message with another body.
+func openLine(m *message.Message, sealed string) []byte {
+	aead, err := cipherOf(m)
+	if err != nil {
+		return nil
+	}
+
+	line, err := aead.Open(nil, nil, []byte(sealed), nil)
+	if err != nil {
+		return nil
+	}
+	return line
+}
+
+// cipherOf returns a cipher whose key follows from the message's body. The record's fingerprint tells nothing of that key.
+func cipherOf(m *message.Message) (cipher.AEAD, error) {
+	const keySize = 32
+
+	key, err := hkdf.Key(sha256.New, m.Body, []byte(m.Key), "rejected", keySize)
+	if err != nil {
+		return nil, err
+	}
+
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return nil, err
+	}
+	return cipher.NewGCMWithRandomNonce(block)
 }
 
 // rejectionsMemoName returns the name of the memo for the record with this key.
