@@ -12,7 +12,7 @@ import (
 // still commit, so the edit leaves the dead record in place: it stops the original's duplicates, and makes the correction
 // search before it is sent. The correction reopens that record as a redrive does, although its body differs.
 
-var errOriginalFound = errors.New("the correction was not sent, because the search has found the original's work: " +
+var errOriginalFound = errors.New("the correction was not saved, because the search has found the original's work: " +
 	"correct it in the service, then mark this as done")
 
 // foundOwnDeadRecord reports whether the message is a correction, and conflicts only with its own dead letter.
@@ -24,18 +24,18 @@ func (c *claimer) foundOwnDeadRecord() bool {
 	return a.Claim.Verdict == dedup.Conflict && isOwnDeadRecord && a.Message.IsCorrection() && a.deliverer.Cfg.Forward.Searches()
 }
 
-// isUnsentCorrection reports whether the message is a correction for which no request can have been made. Work that a
-// search finds is then the original's.
-func (l *lookup) isUnsentCorrection() bool {
-	a := l.attempt
-	return a.Message.IsCorrection() && a.Claim.Record.Attempts == 1 // a redrive resets that count
+// findsOnlyOriginal reports whether the message is a correction none of whose own requests can have done the work. Work
+// that a search finds is then the original's.
+func (l *lookup) findsOnlyOriginal(record dedup.Record) bool {
+	return l.attempt.Message.IsCorrection() && record.Unknown == 0 // a redrive resets that count
 }
 
-// afterOriginalFound dead-letters a correction that has come too late. An ack would drop it unnoticed.
-func (l *lookup) afterOriginalFound() message.Next {
+// afterOriginalFound dead-letters a correction that has come too late. An ack would drop it unnoticed. result is what
+// has become of this attempt's request.
+func (l *lookup) afterOriginalFound(result forward.Result) message.Next {
 	a := l.attempt
 	a.Message.InDoubt = true // keeps the record, even if the original's has expired
 
-	unsent := forward.Result{Outcome: forward.Reject, Err: errOriginalFound}
-	return a.Recorder.deadLetter(dedup.ReasonUnknownOutcome, &unsent)
+	result.Err = errOriginalFound
+	return a.Recorder.deadLetter(dedup.ReasonUnknownOutcome, &result)
 }

@@ -87,6 +87,9 @@ func (r *Recorder) deadLetterUnlessDone(reason dedup.Reason, result forward.Resu
 	case forward.NeverDone:
 		return r.deadLetter(reason, &result)
 	case forward.FoundDone:
+		if a.lookup.findsOnlyOriginal(a.Claim.Record) {
+			return a.lookup.afterOriginalFound(result)
+		}
 		d.logFoundDone(a.Message)
 		return message.Succeed(message.NoStatus)
 	}
@@ -109,11 +112,12 @@ func (r *Recorder) republishUnlessDone(dead FinalRecord) message.Next {
 	d := a.deliverer
 
 	finding := a.lookup.askBeforeDeadLetter(dead.Record)
-	if finding == forward.FoundDone {
-		return r.replaceDeadWithDone()
+	foundOriginal := finding == forward.FoundDone && a.lookup.findsOnlyOriginal(dead.Record)
+	if finding == forward.FoundDone && !foundOriginal {
+		return r.recordFoundWork()
 	}
 
-	inconclusive := finding != forward.NeverDone
+	inconclusive := finding != forward.NeverDone && !foundOriginal
 	if inconclusive && time.Since(dead.Record.FirstClaimed) <= d.Cfg.Retry.MaxAge {
 		return retry.AfterLookup(d.Cfg, a.Message)
 	}
@@ -132,12 +136,15 @@ func (r *Recorder) republishUnlessDone(dead FinalRecord) message.Next {
 		Response:   dead.Report,
 	}
 	a.addLastAnswer(&deadLetter)
+	if foundOriginal {
+		deadLetter.Problem = errOriginalFound.Error()
+	}
 	return d.DeadLetters.Publish(a.DrainCtx, a.Message, deadLetter)
 }
 
-// replaceDeadWithDone records a success for a dead record whose work the resolver has found done. If the write fails,
-// a later attempt asks the resolver again.
-func (r *Recorder) replaceDeadWithDone() message.Next {
+// recordFoundWork records a success, and only then acks, for work that the resolver has found without a claim. If the
+// write fails, a later attempt asks the resolver again.
+func (r *Recorder) recordFoundWork() message.Next {
 	d := r.attempt.deliverer
 	m := r.attempt.Message
 

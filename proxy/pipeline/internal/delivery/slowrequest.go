@@ -26,24 +26,77 @@ const (
 	maxExtraWait  = 3 * time.Minute
 )
 
+// extraWait returns how long a late commit is awaited past the deadline of a slow request. It is 0 if no search follows.
+func (d *Deliverer) extraWait() time.Duration {
+	if !d.Cfg.Forward.Searches() || d.Cfg.Dedup.Mode == dedup.ModeObserve {
+		return 0
+	}
+	return min(extraTimeouts*d.Cfg.Forward.Timeout, maxExtraWait)
+}
+
+// mayCommitLate reports whether the attempt's request was slow, and a search can find what it commits later.
+func (a *Attempt) mayCommitLate(result forward.Result) bool {
+	wasSlow := a.Sender.took >= slowRequest || errors.Is(result.Err, forward.ErrTimeout)
+	return wasSlow && a.deliverer.extraWait() > 0
+}
+
+// doubtIfSlow gives a slow failure or deferral an unknown outcome, because a gateway can also give up with 408 or 429.
+// It returns any other result and its decision unchanged.
+func (r *Recorder) doubtIfSlow(result forward.Result, decision Decision) (forward.Result, Decision) {
+	a := r.attempt
+	record := a.Claim.Record
+
+	isDeferral := result.Outcome == forward.Defer
+	if !isDeferral && result.Outcome != forward.Fail || !a.mayCommitLate(result) {
+		return result, decision
+	}
+
+	result.Outcome = forward.Unknown
+	if !isDeferral || decision.Step != StepRetry {
+		return result, decideOutcome(result, record, age(a.Claim), a.rules())
+	}
+
+	// A deferral keeps its delay, and causes no dead letter. Only the one that flags the record counts as an attempt.
+	decision.Delay = a.deliverer.Waits.Draw(decision.Delay)
+	decision.Delay.Class = dedup.WaitUnknown
+	decision.Exempt = record.Unknown > 0
+	if !decision.Exempt && countedAttempts(record) >= a.deliverer.Cfg.Retry.MaxAttempts {
+		a.claimer.grantExtraAttempt()
+	}
+	return result, decision
+}
+
 // extendIfSlow returns how long the record must wait after a request. ordinary is the wait that its outcome calls for.
 // If the record waits longer, the message is set to search after the ordinary wait.
 func (r *Recorder) extendIfSlow(result forward.Result, ordinary time.Duration) time.Duration {
 	a := r.attempt
-	cfg := &a.deliverer.Cfg.Forward
-
-	wasSlow := a.Sender.took >= slowRequest || errors.Is(result.Err, forward.ErrTimeout)
-	if !cfg.Searches() || result.Outcome != forward.Unknown || !wasSlow {
+	if !a.mayCommitLate(result) {
 		return ordinary
 	}
 
-	extended := a.Claim.Lease.DeadlineLeft() + retry.ClockSlack + min(extraTimeouts*cfg.Timeout, maxExtraWait)
+	extended := a.Claim.Lease.DeadlineLeft() + retry.ClockSlack + a.deliverer.extraWait()
 	if extended <= ordinary {
 		return ordinary
 	}
 
 	a.Message.SetEarlySearch(time.Now().Add(ordinary))
 	return extended
+}
+
+// unrecordedWait returns what is left of the longer wait that the holder of an expired claim may have failed to record,
+// because the store was down. It is not positive after a mere crash, or without a takeover.
+func (a *Attempt) unrecordedWait() time.Duration {
+	d := a.deliverer
+	if !a.Claim.Lease.TookOver() || d.extraWait() == 0 {
+		return 0
+	}
+
+	sinceExpiry := a.Claim.Now.Sub(a.Claim.Lease.SilentSince())
+	sinceRequest := sinceExpiry + d.Cfg.Forward.Timeout
+	if !d.Records.Gate.FailedWithin(sinceRequest) {
+		return 0
+	}
+	return d.extraWait() - sinceExpiry
 }
 
 // awaitsEarlySearch reports whether the claim has found the extended wait, and the message has yet to search during it.
@@ -72,8 +125,11 @@ func (l *lookup) searchEarly() message.Next {
 	a.releaseSlots()
 
 	if finding == forward.FoundDone {
-		a.deliverer.logFoundDone(m)
-		return message.Succeed(message.NoStatus)
+		next := a.Recorder.recordFoundWork()
+		if next.Kind == message.KindAck {
+			a.deliverer.Completer.reply(a)
+		}
+		return next
 	}
 	if postponed, ok := errors.AsType[search.Postponed](err); ok {
 		return l.waitForRoom(postponed.Delay)

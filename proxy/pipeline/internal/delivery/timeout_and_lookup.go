@@ -120,8 +120,8 @@ func (l *lookup) run() message.Next {
 	case forward.NeverDone:
 		return l.afterNeverDone()
 	case forward.FoundDone:
-		if l.isUnsentCorrection() {
-			return l.afterOriginalFound()
+		if l.findsOnlyOriginal(a.Claim.Record) {
+			return l.afterOriginalFound(forward.Result{Outcome: forward.Reject}) // nothing was sent
 		}
 		return l.afterFoundDone()
 	default:
@@ -203,6 +203,10 @@ func (l *lookup) searchedInVain(reason dedup.Reason) bool {
 func (l *lookup) afterNeverDone() message.Next {
 	a := l.attempt
 	records := a.deliverer.Records
+
+	if wait := a.unrecordedWait(); wait > 0 {
+		return l.postpone(wait)
+	}
 
 	if a.deliverer.Resolver.Provisional() {
 		l.notDoneUnder = new(a.Claim.Record)

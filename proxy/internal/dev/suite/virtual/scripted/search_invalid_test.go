@@ -1,6 +1,7 @@
 package scripted
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
 
@@ -146,6 +148,20 @@ func TestInspectAndTheLogNameTheCauseOfAnInvalidOrder(t *testing.T) {
 	})
 }
 
+func TestTheStoreDoesNotShowTheErrorOfAnInvalidOrder(t *testing.T) {
+	world.RunCase(t, "it can quote the message", searchingByMark, func(t *testing.T, w *world.World) {
+		w.Handle(world.Always(soap.refusal))
+		w.Start("first", soap.settings...)
+		w.Publish("bad")
+		time.Sleep(3 * time.Second)
+
+		memos, err := w.Memos().Read(t.Context(), fmt.Sprintf("rejected:%.16x", sha256.Sum256([]byte(w.Key("bad")))))
+		w.Want("the error", err, nil)
+		w.WantText("the memo", memos[0], "1 500")
+		w.Want("the memo shows the cause", strings.Contains(memos[0], invalidCause), false)
+	})
+}
+
 func TestTheBrakeQuotesAnErrorThatComesWith200(t *testing.T) {
 	runSearch(t, "at a start", func(w *world.World, _ *searchApp) {
 		w.Handle(world.Always(jsonRPC.refusal))
@@ -269,6 +285,52 @@ func TestACorrectionAfterAnUnknownOutcome(t *testing.T) {
 
 		w.Want("exit code of done", w.Command("dead-letters", "done", world.Queue, name, "--yes").Code, 0)
 		app.wantExact("bad")
+	})
+
+	for _, status := range []int{http.StatusTooManyRequests, http.StatusBadRequest} {
+		rejected(fmt.Sprint("is kept if the original appears while it gets ", status), func(w *world.World, app *searchApp) {
+			original := w.Requests("bad")[1]
+			w.Handle(func(world.Request) world.Reply {
+				app.store(original)
+				return world.Reply{Status: status}
+			})
+			wantCorrected(w)
+			time.Sleep(15 * time.Second)
+
+			app.wantItems("bad", 1)
+			w.WantFinished("bad unknown-outcome")
+		})
+	}
+
+	runSearch(t, "is kept through a crash before its dead letter is published", func(w *world.World, app *searchApp) {
+		r := app.startWithWitness(soap.settings...)
+		w.Script("bad", soap.refusal)
+		w.Publish("bad")
+		time.Sleep(30 * time.Second)
+
+		app.store(w.Requests("bad")[1])
+		app.set(searchFaults{replace: func(string) *world.Reply {
+			w.Broker.SetAlarm(true)
+			return nil
+		}, delay: time.Second})
+		r.SetPaused(true)
+		wantCorrected(w)
+		r.SetPaused(false)
+		time.Sleep(10 * time.Second)
+		w.WantRecord("bad", dedup.StateDead)
+
+		r.Kill()
+		app.set(searchFaults{})
+		w.Broker.SetAlarm(false)
+		time.Sleep(time.Second)
+		w.Broker.Purge(world.DeadLetterQueue) // as if the publish had not left the process
+		r.StartAgain()
+		time.Sleep(30 * time.Second)
+
+		w.WantFinished("bad unknown-outcome")
+		for _, name := range deadLetterNames(w) {
+			w.WantText("the dead letter", w.Command("dead-letters", "show", world.Queue, name).Stdout, "original's work")
+		}
 	})
 
 	for name, c := range map[string]struct {

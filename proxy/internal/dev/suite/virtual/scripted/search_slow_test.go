@@ -37,6 +37,8 @@ func TestTheLateCommitOfASlowRequestIsNotRepeated(t *testing.T) {
 		"503":               {reply: after(30*time.Second, http.StatusServiceUnavailable)},
 		"504":               {reply: after(10*time.Second, http.StatusGatewayTimeout)},
 		"524":               {reply: after(59*time.Second, 524)},
+		"408":               {reply: after(30*time.Second, http.StatusRequestTimeout)},
+		"429":               {reply: after(10*time.Second, http.StatusTooManyRequests)},
 		"listed error":      {reply: after(30*time.Second, http.StatusInternalServerError)},
 		"connection closed": {reply: world.Reply{Delay: 10 * time.Second, Drop: true}},
 		"shutdown":          {hangs, func(_ *world.World, sender *world.Replica) { sender.Stop() }},
@@ -74,6 +76,107 @@ func TestTheLateCommitOfASlowRequestIsNotRepeated(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The other replica reaches the store first, and takes the expired claim over.
+func TestAStoreOutageDoesNotShortenTheWaitForALateCommit(t *testing.T) {
+	for name, c := range map[string]struct {
+		senderLags  time.Duration
+		commitAfter time.Duration
+		requests    int
+	}{
+		"the sender returns a moment later": {5 * time.Second, lastCoveredCommit, 1},
+		"the sender stays cut off":          {3 * time.Minute, lastCoveredCommit, 1},
+		"the work is never saved":           {3 * time.Minute, time.Hour, 2},
+	} {
+		runSearch(t, name, func(w *world.World, app *searchApp) {
+			app.startWithWitness(atDefaultTimes...)
+			app.lockOnce(world.Reply{Hang: true}, c.commitAfter)
+			w.Publish("late")
+			request := w.AwaitRequest("late", 1)
+			w.Start("second", atDefaultTimes...)
+
+			time.Sleep(15 * time.Second)
+			w.SetStoreDown(true)
+			time.Sleep(time.Minute)
+			w.SetStore(world.StoreUp, "second")
+			w.Publish("late", "late")
+			time.Sleep(c.senderLags)
+			w.SetStoreDown(false)
+			time.Sleep(time.Until(request.At.Add(8 * time.Minute)))
+
+			w.Want("requests", len(w.Requests("late")), c.requests)
+			app.wantExact("late")
+		})
+	}
+
+	runSearch(t, "a crash long after an outage waits only for the deadline", func(w *world.World, app *searchApp) {
+		sender := app.startWithWitness(atDefaultTimes...)
+		other := w.Start("second", atDefaultTimes...)
+		w.SetStoreDown(true)
+		time.Sleep(10 * time.Second)
+		w.SetStoreDown(false)
+		time.Sleep(10 * time.Second)
+
+		app.lockOnce(world.Reply{Hang: true}, time.Hour)
+		w.Publish("late")
+		if w.AwaitRequest("late", 1).Replica == other.Name {
+			sender = other
+		}
+		sender.Kill()
+		time.Sleep(70 * time.Second)
+
+		app.wantExact("late")
+	})
+}
+
+func TestASlowDeferralKeepsItsRights(t *testing.T) {
+	slow := world.Reply{Status: http.StatusTooManyRequests, Delay: 10 * time.Second}
+	saved := world.Reply{Status: http.StatusNoContent}
+
+	runSearch(t, "it does not exhaust the attempts", func(w *world.World, app *searchApp) {
+		app.startWithWitness("FORWARD_TIMEOUT=11s", "RETRY_MAX_ATTEMPTS=1")
+		w.Script("a", slow, slow, slow, saved)
+		w.Publish("a")
+		time.Sleep(3 * time.Minute)
+
+		w.Want("requests", len(w.Requests("a")), 4)
+		w.WantFinished()
+	})
+
+	runSearch(t, "its Retry-After is obeyed", func(w *world.World, app *searchApp) {
+		app.startWithWitness("FORWARD_TIMEOUT=11s")
+		asksForTime := slow
+		asksForTime.Header = http.Header{"Retry-After": {"100"}}
+		w.Script("a", asksForTime, saved)
+		w.Publish("a")
+		time.Sleep(2 * time.Minute)
+
+		w.WantDuration("the resend", w.AwaitRequest("a", 2).At.Sub(w.Requests("a")[0].At), "110s..115s")
+	})
+}
+
+func TestWorkThatTheEarlySearchFindsIsRecordedBeforeTheAck(t *testing.T) {
+	runSearch(t, "the store fails during the search", func(w *world.World, app *searchApp) {
+		app.startWithWitness("ORDERING=queue")
+		app.lockOnce(world.Reply{Hang: true}, time.Second)
+		w.Publish("late")
+		mark := w.AwaitRequest("late", 1).Header.Get("X-Ref")
+
+		app.set(searchFaults{replace: func(query string) *world.Reply {
+			if query == mark {
+				w.SetStoreDown(true)
+			}
+			return nil
+		}})
+		time.Sleep(10 * time.Second)
+		w.WantQueue(world.Queue, 0, 1)
+
+		app.set(searchFaults{})
+		w.SetStoreDown(false)
+		time.Sleep(10 * time.Second)
+		app.wantExact("late")
+	})
 }
 
 func pauseFor(r *world.Replica, duration time.Duration) {
