@@ -365,6 +365,18 @@ func TestACorrectionAfterAnUnknownOutcome(t *testing.T) {
 		})
 	}
 
+	runSearch(t, "is not repeated by the edit of a second dead letter", func(w *world.World, app *searchApp) {
+		app.startRefusing(soap, "FORWARD_TIMEOUT=5s")
+		w.Publish("bad", "bad")
+		time.Sleep(30 * time.Second)
+
+		for range 2 {
+			wantCorrected(w)
+			time.Sleep(15 * time.Second)
+		}
+		app.wantExact("bad")
+	})
+
 	runSearch(t, "is refused if the ID is a hash", func(w *world.World, app *searchApp) {
 		app.startWithWitness(append([]string{"DEDUP_ID_FROM=hash"}, soap.settings...)...)
 		w.Handle(world.Always(soap.refusal))

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
 
@@ -175,6 +177,18 @@ func TestWorkThatTheEarlySearchFindsIsRecordedBeforeTheAck(t *testing.T) {
 		app.set(searchFaults{})
 		w.SetStoreDown(false)
 		time.Sleep(10 * time.Second)
+		app.wantExact("late")
+	})
+}
+
+func TestAMessageThatExpiresOutlivesTheWaitForALateCommit(t *testing.T) {
+	runSearch(t, "the work is never saved", func(w *world.World, app *searchApp) {
+		app.startWithWitness(atDefaultTimes...)
+		app.lockOnce(world.Reply{Hang: true}, time.Hour)
+		w.PublishTo(world.Queue, amqp.Publishing{MessageId: "late", Body: []byte("order"), Expiration: "5000"})
+		time.Sleep(5 * time.Minute)
+
+		w.WantDuration("the resend", w.AwaitRequest("late", 2).At.Sub(w.Requests("late")[0].At), "241s..245s")
 		app.wantExact("late")
 	})
 }
