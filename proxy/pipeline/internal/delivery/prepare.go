@@ -24,8 +24,7 @@ func (a *Attempt) pacedSlot() *flow.Slot {
 	return slot
 }
 
-// checkPrepared fails with errUnprepared if another request must come first. A lookup has just reached the service, and
-// its finding may hold for this claim only.
+// checkPrepared fails with errUnprepared if another request must come first. After a lookup, awaitResend has seen to that.
 func (s *Sender) checkPrepared(state RetryState) error {
 	a := s.attempt
 	if s.admitted || s.preparations == maxPreparations || a.lookup.asked || a.pacedSlot() == nil {
@@ -60,16 +59,22 @@ func (s *Sender) prepareAndRestart() message.Next {
 	return a.claimer.claimAndAct()
 }
 
-// awaitResend waits until FORWARD_RATE allows the POST that follows a lookup, and the login that it may need.
+// awaitResend waits until FORWARD_RATE allows the POST that follows a lookup, and what must precede it. The claim stays:
+// after a crash, the lookup is only repeated.
 func (s *Sender) awaitResend(slot *flow.Slot) error {
 	a := s.attempt
 	if err := slot.AwaitResend(a.DrainCtx); err != nil {
 		return err
 	}
 
-	logIn := a.deliverer.Outages.Preparation(RetryState{})
-	if logIn == nil {
+	preparation := a.deliverer.Outages.Preparation(retryStateOf(a.Claim.Record, age(a.Claim), a.rules()))
+	if preparation == nil {
 		return nil
 	}
-	return slot.LendTurn(a.DrainCtx, logIn)
+
+	err := slot.LendTurn(a.DrainCtx, preparation)
+	if errors.Is(err, flow.ErrHeldBack) {
+		return nil // the next claim notices that too
+	}
+	return err
 }

@@ -129,14 +129,9 @@ func (l *lookup) run() message.Next {
 	}
 }
 
-// askWithinRate asks the resolver, and counts that against FORWARD_RATE. After "never done", the rate allows the POST.
+// askWithinRate asks the resolver, whose requests each take a turn of FORWARD_RATE. After "never done", the rate allows the POST.
 func (l *lookup) askWithinRate() (forward.Finding, error) {
 	a := l.attempt
-	if a.deliverer.Cfg.Forward.OnUnknown != forward.UnknownLookup {
-		a.slot.StartRequest() // for the POST that may follow, because a table gets no request
-		return l.ask()
-	}
-
 	slot := a.pacedSlot() // a message that needs a lookup has left its batch
 	slot.BeginSearch()
 	finding, err := l.ask()

@@ -372,3 +372,23 @@ func TestAFailingAnswerIsShownOnlyWhereResponsesMayAppear(t *testing.T) {
 		})
 	}
 }
+
+func TestALastAttemptAfterALookupIsCheckedInATurnOfItsOwn(t *testing.T) {
+	world.Run(t, withTable, func(_ *testing.T, w *world.World) {
+		w.Handle(world.Always(world.Reply{Drop: true}))
+		w.Start("first", "FORWARD_RATE=1", "FORWARD_HEALTH_PATH=/me", "RETRY_MAX_ATTEMPTS=2")
+		w.Publish("a")
+		w.Until(10 * time.Second)
+
+		badGateway := world.Always(world.Reply{Status: http.StatusBadGateway})
+		w.Handle(badGateway)
+		w.HandleGet(badGateway)
+		w.Until(2 * time.Minute)
+
+		w.Handle(nil)
+		w.HandleGet(nil)
+		w.Until(3 * time.Minute)
+		w.WantRequests("a #1 unanswered", "a #2 flagged 200")
+		w.WantFinished()
+	})
+}
