@@ -19,7 +19,10 @@ var searching = []string{
 var searchBroken = []string{"RabbitonceSearchBroken"}
 
 var searchSituations = []situation{
-	{name: "a broken search on an idle queue", settings: searching, play: searchThat(broken), raises: searchBroken, never: critical},
+	{
+		name: "a broken search on an idle queue", settings: searching, play: searchThat(broken), raises: searchBroken, never: critical,
+		within: time.Hour + 8*time.Minute, // it is tested hourly
+	},
 	{name: "a search that misses new work", settings: searching, play: blindSearchMeets(success), raises: searchBroken, never: critical},
 	{
 		name: "a broken search that is also the health check", settings: slices.Concat(searching, []string{"FORWARD_HEALTH_PATH=lookup"}),
