@@ -97,7 +97,9 @@ func TestBatchesAndTheirLoginsShareTheRate(t *testing.T) {
 }
 
 func TestASlowApplicationStartsAndAHangingOneNamesTheTimeLimit(t *testing.T) {
-	for name, settings := range map[string][]string{"a token": withFixedToken, "a login": loggingInAtTheShop, "a lookup": lookingUpByStatus} {
+	setups := map[string][]string{"a token": withFixedToken, "a login": loggingInAtTheShop, "a lookup": lookingUpByStatus}
+
+	for name, settings := range setups {
 		runPlainShop(t, name, settings, func(_ *testing.T, w *world.World, app *shop) {
 			slowly := func(r world.Request) world.Reply {
 				reply := app.serve(r)
@@ -287,7 +289,9 @@ func TestAMessageAwaitsItsTurnAfterACheckWithoutAClaim(t *testing.T) {
 }
 
 func TestAStartWarnsOnlyIfTheServiceStaysAway(t *testing.T) {
-	runPlainShop(t, "it waits for its turns", slices.Concat(loggingInAtTheShop, searchingByPost), func(_ *testing.T, w *world.World, app *shop) {
+	settings := slices.Concat(loggingInAtTheShop, searchingByPost)
+
+	runPlainShop(t, "it waits for its turns", settings, func(_ *testing.T, w *world.World, app *shop) {
 		r := app.start("FORWARD_RATE=0.1")
 		w.WantText("the page", noticesFrom(r, status.SeverityInfo), "wait for FORWARD_RATE")
 
@@ -326,7 +330,9 @@ func TestARevokedKeyOfAnIdleSearchWarnsAndAnOutageDoesNot(t *testing.T) {
 
 	for name, settings := range map[string][]string{"a token": withFixedToken, "a login": loggingInAtTheShop} {
 		for answer, warns := range answers {
-			runPlainShop(t, fmt.Sprint(name, ", ", answer), slices.Concat(settings, searchingByPost), func(_ *testing.T, w *world.World, app *shop) {
+			searching := slices.Concat(settings, searchingByPost)
+
+			runPlainShop(t, fmt.Sprint(name, ", ", answer), searching, func(_ *testing.T, w *world.World, app *shop) {
 				r := app.start()
 				app.publishEach(time.Minute, "witness")
 
@@ -363,7 +369,8 @@ func TestAFailingAnswerIsShownOnlyWhereResponsesMayAppear(t *testing.T) {
 			checked := w.Command("check").Stdout
 			w.WantText("check", strings.Join(strings.Fields(checked), " "), said)
 			w.WantText("the notice", noticesFrom(r, status.SeverityWarning), said)
-			w.Want("check shows a secret or an escape", strings.Contains(checked, "Bearer fixed") || strings.Contains(checked, "\x1b"), false)
+			w.Want("check shows a secret or an escape",
+				strings.Contains(checked, "Bearer fixed") || strings.Contains(checked, "\x1b"), false)
 
 			public := map[string]string{"the log": fmt.Sprint(w.Logs()), "the status": fmt.Sprint(r.Status())}
 			for place, text := range public {
