@@ -55,15 +55,20 @@ func (w *writer) formObject(object map[string]any, path []string) error {
 // formList repeats the name for plain values, and numbers the items of any other list.
 func (w *writer) formList(list []any, path []string) error {
 	isNumbered := slices.ContainsFunc(list, isContainer)
+
+	last := len(path) - 1
+	key, hasBrackets := strings.CutSuffix(path[last], "[]")
 	if isNumbered { // the number fills a key's []: with both, PHP would begin an item for each field
-		last := len(path) - 1
-		path = append(path[:last:last], strings.TrimSuffix(path[last], "[]"))
+		path = append(path[:last:last], key)
 	}
 
 	for i, item := range list {
 		itemPath := path
 		if isNumbered {
 			itemPath = append(itemPath, strconv.Itoa(i))
+		}
+		if _, isList := item.([]any); isList && hasBrackets { // as in rows[0][]
+			itemPath[last+1] += "[]"
 		}
 
 		err := w.formValue(item, itemPath)
@@ -91,9 +96,10 @@ func (w *writer) formField(value any, path []string) error {
 func fieldName(path []string) string {
 	name := path[0]
 	for _, key := range path[1:] {
-		end := len(key)
-		if strings.HasSuffix(key, "[]") {
-			end = strings.IndexByte(key, '[')
+		end := strings.IndexAny(key, "[]")
+		movesBrackets := strings.HasSuffix(key, "[]") && key[end] == '[' // a key such as skus][] closes its own
+		if !movesBrackets {
+			end = len(key)
 		}
 		name += "[" + key[:end] + "]" + key[end:]
 	}

@@ -68,6 +68,8 @@ func TestAProgramBuildsItsBody(t *testing.T) {
 			`o%5Bt%5D%5B%5D=1&o%5Bt%5D%5B%5D=2&o%5Bu%5D=1&o%5Bu%5D=2&o%5Bv%5D%5B0%5D%5Bw%5D%5Bx%5D%5B%5D=1`,
 		},
 		{`jq-form:{"l[]":[{a:1}], o:{"a[b]":2}}`, `0`, `l%5B0%5D%5Ba%5D=1&o%5Ba%5Bb%5D%5D=2`},
+		{`jq-form:{"r[]":.}`, `[[1,2],[3]]`, `r%5B0%5D%5B%5D=1&r%5B0%5D%5B%5D=2&r%5B1%5D%5B%5D=3`},
+		{`jq-form:{o:{"a][":1, "b][]":2}}`, `0`, `o%5Ba%5D%5B%5D=1&o%5Bb%5D%5B%5D%5D=2`},
 		{`jq-xml:["s:a",{$mark,x,"y:z":1},["b"],.x,1]`, `{"x":"<"}`, `<s:a mark="ro1" x="&lt;" y:z="1"><b></b>&lt;1</s:a>`},
 		{`jq-xml:def e($n): [$n,.]; ["Größe"] + map(e("b"))`, `[1,2]`, `<Größe><b>1</b><b>2</b></Größe>`},
 		{`jq-xml:["a", ({b,c} | to_entries[] | [.key,.value])]`, `{"b":1,"c":2}`, `<a><b>1</b><c>2</c></a>`},

@@ -49,6 +49,8 @@ func TestPHPReadsBackNestedForms(t *testing.T) {
 		`{order: {lines: [.lines[] | {sku, "tags[]": .tags}]}}`: `{"order":{"lines":` + lines + `}}`,
 		`{"lines[]": [.lines[] | {sku, "tags[]": .tags}]}`:      `{"lines":` + lines + `}`,
 		`{order: {"rows[]": [.lines[] | {sku, n: 1}]}}`:         `{"order":{"rows":[{"sku":"TEA","n":"1"},{"sku":"MUG","n":"1"}]}}`,
+		`{order: {"tags[]": [.lines[].tags]}}`:                  `{"order":{"tags":[["a","b"],["c"]]}}`,
+		`{order: {"skus][]": .skus}}`:                           `{"order":{"skus":` + skus + `}}`,
 	} {
 		var want map[string]any
 		p.Must(json.Unmarshal([]byte(text), &want))
