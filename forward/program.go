@@ -11,8 +11,8 @@ import (
 
 // bodyProgram is a BodyTemplate that computes. It needs much more memory than its message, and may leave the mark out.
 type bodyProgram interface {
-	// RenderInTurn is Render, after a wait for the program's turn that ends at latestStart.
-	RenderInTurn(ctx context.Context, latestStart time.Time, buffer, message []byte, valueOf func(string) string) ([]byte, error)
+	// RenderInTurn is Render, after a wait for the program's turn that ends at latestStart. It fails if it uses up the deadline.
+	RenderInTurn(ctx context.Context, latestStart, deadline time.Time, buffer, message []byte, valueOf func(string) string) ([]byte, error)
 }
 
 // outcomeError is the error of a body that may be built later.
@@ -43,7 +43,7 @@ func (p *post) buildBody(ctx context.Context, timeout time.Duration) error {
 	}
 
 	latestStart := p.deadline.Add(timeout/10 - timeout) // a wait for the login has used the same tenth
-	err := p.useBody(program.RenderInTurn(ctx, latestStart, p.bodyBuffer, p.request.Body, p.programValue))
+	err := p.useBody(program.RenderInTurn(ctx, latestStart, p.deadline, p.bodyBuffer, p.request.Body, p.programValue))
 	if err != nil {
 		return err
 	}

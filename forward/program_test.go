@@ -10,7 +10,7 @@ import (
 // busyProgram never gets a turn.
 type busyProgram struct{ repeatedToken }
 
-func (*busyProgram) RenderInTurn(_ context.Context, latestStart time.Time, _, _ []byte, _ func(string) string) ([]byte, error) {
+func (*busyProgram) RenderInTurn(_ context.Context, latestStart, _ time.Time, _, _ []byte, _ func(string) string) ([]byte, error) {
 	time.Sleep(time.Until(latestStart))
 	return nil, noTurnError{}
 }

@@ -37,7 +37,8 @@ const (
 
 // ErrTooSlow says that a run has used up its seconds. That is a failed attempt.
 var ErrTooSlow error = &postponedError{
-	text:    "the jq program needs more than " + maxTime.String() + ": give rabbitonce more CPU, or look for a loop whose steps get ever slower",
+	text: "the jq program needs more than " + maxTime.String() + " or FORWARD_TIMEOUT: " +
+		"give rabbitonce more CPU, or look for a loop whose steps get ever slower",
 	outcome: forward.Fail,
 }
 

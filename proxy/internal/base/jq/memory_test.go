@@ -38,7 +38,7 @@ func TestALongRangeThatFitsKeepsItsBody(t *testing.T) {
 		`jq:[[range(30000)] | [range(0; length; 10) as $i | .[$i:$i + 10]] | length]`: `[3000]`,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			body, err := parse(t, setting).RenderInTurn(t.Context(), time.Now(), nil, []byte(paddedMessage(5000)), nil)
+			body, err := parse(t, setting).RenderInTurn(t.Context(), time.Now(), time.Now().Add(time.Hour), nil, []byte(paddedMessage(5000)), nil)
 			must.Succeed(t, err)
 			must.Equal(t, setting, want, string(body))
 		})
@@ -49,7 +49,7 @@ func TestASmallMessageFromWhichRangeBuildsMuchWaitsLikeALargeOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		program := parse(t, `jq:[range(.) | {a: .}]`)
 		render := func(quantity string) error {
-			_, err := program.RenderInTurn(t.Context(), time.Now().Add(time.Minute), nil, []byte(quantity), nil)
+			_, err := program.RenderInTurn(t.Context(), time.Now().Add(time.Minute), time.Now().Add(time.Hour), nil, []byte(quantity), nil)
 			return err
 		}
 

@@ -34,9 +34,9 @@ func NewTurns() *Turns {
 func (p *Program) Share(turns *Turns) { p.turns = turns }
 
 // RenderInTurn is Render, after a wait for the program's turn that ends at latestStart. A small message from which range
-// builds much starts over as a large one.
+// builds much starts over as a large one. A run during which the deadline passes gives ErrTooSlow.
 func (p *Program) RenderInTurn(
-	ctx context.Context, latestStart time.Time, buffer, message []byte, valueOf func(placeholder string) string,
+	ctx context.Context, latestStart, deadline time.Time, buffer, message []byte, valueOf func(placeholder string) string,
 ) ([]byte, error) {
 	renderAs := func(size, memory int) ([]byte, error) {
 		err := p.BeginTurn(ctx, size, time.Until(latestStart))
@@ -45,7 +45,14 @@ func (p *Program) RenderInTurn(
 		}
 		defer p.EndTurn(size)
 
-		return p.render(buffer, message, valueOf, memory)
+		beganInTime := time.Now().Before(deadline)
+		body, err := p.render(buffer, message, valueOf, memory)
+
+		usedUpTime := beganInTime && !time.Now().Before(deadline)
+		if err == nil && usedUpTime { // an unsent request would hold the queue, and recur without using an attempt
+			return nil, ErrTooSlow
+		}
+		return body, err
 	}
 
 	if len(message) <= largeMessage {

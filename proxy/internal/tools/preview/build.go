@@ -77,7 +77,7 @@ type observer struct {
 	built   *Built
 }
 
-func (o observer) RenderInTurn(_ context.Context, _ time.Time, buffer, message []byte, valueOf func(string) string) ([]byte, error) {
+func (o observer) RenderInTurn(_ context.Context, _, _ time.Time, buffer, message []byte, valueOf func(string) string) ([]byte, error) {
 	for _, difference := range o.program.DifferencesFor(message, valueOf) {
 		o.built.Differences = append(o.built.Differences, "FORWARD_BODY: "+difference)
 	}

@@ -158,12 +158,12 @@ type starvedProgram struct {
 }
 
 func (p *starvedProgram) RenderInTurn(
-	ctx context.Context, latestStart time.Time, buffer, message []byte, valueOf func(string) string,
+	ctx context.Context, latestStart, deadline time.Time, buffer, message []byte, valueOf func(string) string,
 ) ([]byte, error) {
 	if p.failures.Add(-1) >= 0 {
 		return nil, jq.ErrTooSlow
 	}
-	return p.Program.RenderInTurn(ctx, latestStart, buffer, message, valueOf)
+	return p.Program.RenderInTurn(ctx, latestStart, deadline, buffer, message, valueOf)
 }
 
 func startStarved(w *world.World, failures int64) {
@@ -199,6 +199,38 @@ func TestAProgramThatAlwaysRunsOutOfSecondsDoesNotBlameTheService(t *testing.T) 
 
 		must.Contain(t, fmt.Sprint(w.Logs()), "No request is sent", "give rabbitonce more CPU")
 		must.Omit(t, fmt.Sprint(w.Logs()), "the connection ends")
+	})
+}
+
+// slowProgram takes seven seconds to read each variable.
+type slowProgram struct{ *jq.Program }
+
+func (p slowProgram) RenderInTurn(
+	ctx context.Context, latestStart, deadline time.Time, buffer, message []byte, valueOf func(string) string,
+) ([]byte, error) {
+	return p.Program.RenderInTurn(ctx, latestStart, deadline, buffer, message, func(name string) string {
+		time.Sleep(7 * time.Second)
+		return valueOf(name)
+	})
+}
+
+func TestAProgramThatUsesUpTheTimeoutFailsItsAttemptAndDoesNotHoldTheQueue(t *testing.T) {
+	settings := []string{"FORWARD_BODY=jq:[$id]", "FORWARD_TIMEOUT=5s", "RETRY_MAX_ATTEMPTS=2", "FORWARD_ON_UNKNOWN=deadletter"}
+
+	world.Run(t, world.Options{Environ: settings}, func(t *testing.T, w *world.World) {
+		r := w.StartAdjusted("first", func(cfg *config.Config) {
+			program, _ := cfg.Queues[0].Forward.Template.(*jq.Program)
+			cfg.Queues[0].Forward.Template = slowProgram{program}
+		})
+
+		w.PublishTo(world.Queue, jqMessage("a", "1"))
+		time.Sleep(10 * time.Minute)
+
+		w.WantRequests()
+		r.WantMetric(`rabbitonce_request_seconds_count{outcome="unreachable",queue="orders"}`, 0)
+		r.WantMetric(`rabbitonce_request_seconds_count{outcome="fail",queue="orders"}`, 2)
+		w.WantLogged(0, "waiting", "part=service")
+		must.Contain(t, fmt.Sprint(w.Logs()), "attempts-exhausted", "give rabbitonce more CPU")
 	})
 }
 
