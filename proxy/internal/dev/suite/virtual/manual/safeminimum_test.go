@@ -1,4 +1,4 @@
-package scripted
+package manual
 
 import (
 	"net/http"

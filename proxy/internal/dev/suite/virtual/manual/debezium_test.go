@@ -1,9 +1,12 @@
-package scripted
+package manual
 
 import (
 	"fmt"
 	"regexp"
 	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/world"
@@ -35,7 +38,9 @@ func TestTheManualsIDForDebeziumSendsEachChangeOnce(t *testing.T) {
 
 		for sentAt := range 2 {
 			for _, c := range changes {
-				deliver(w, withBodyOnly(fmt.Sprintf(event, c.operation, c.before, c.after, c.table, c.position, sentAt)))
+				body := fmt.Sprintf(event, c.operation, c.before, c.after, c.table, c.position, sentAt)
+				w.PublishTo(world.Queue, amqp.Publishing{Body: []byte(body)})
+				time.Sleep(time.Minute)
 			}
 
 			w.Want("requests", len(w.Requests()), len(changes))
