@@ -81,6 +81,6 @@ func (r *Recorder) recordUnclaimed(decision Decision, result forward.Result, beg
 	}
 
 	d.Telemetry.WillRetry(m, r.attempt.Claim, result, decision.recordedClass())
-	d.Telemetry.Retrying(m, m.Unclaimed.Attempts, failure.OfRequest(result), retryLater.Delay)
+	d.Telemetry.Retrying(m, m.Unclaimed.Attempts, failure.OfRequest(result), result.Err, retryLater.Delay)
 	return retryLater
 }

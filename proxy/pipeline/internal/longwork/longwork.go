@@ -188,6 +188,6 @@ func (h *Handler) noteJobEnded(ending jobs.Ending) {
 	if ending.RetryIn > 0 {
 		why := failure.Failure{Kind: failure.Job, Outcome: outcome, Scheduled: ending.Result.RetryAfter > 0}
 		h.Telemetry.Failures.Add(m, ending.Attempt, why, ending.Result.Excerpt, ending.RetryIn)
-		h.Telemetry.Retrying(m, ending.Attempt, why, ending.RetryIn)
+		h.Telemetry.Retrying(m, ending.Attempt, why, nil, ending.RetryIn)
 	}
 }

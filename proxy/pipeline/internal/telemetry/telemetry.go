@@ -285,8 +285,9 @@ func (t *Telemetry) RecordLost(m *message.Message) {
 			manual.Address+"docs/4-options/moving.md. Otherwise the store has lost the record")
 }
 
-// Retrying logs that an attempt will be repeated after delay. It logs at most one line in ten seconds.
-func (t *Telemetry) Retrying(m *message.Message, attempt int, why failure.Failure, delay time.Duration) {
+// Retrying logs that an attempt will be repeated after delay. err is that of the request, or nil.
+// It logs at most one line in ten seconds.
+func (t *Telemetry) Retrying(m *message.Message, attempt int, why failure.Failure, err error, delay time.Duration) {
 	now := time.Now()
 	suppressed, mayLog := t.retryLog.Admit()
 	if !mayLog {
@@ -298,12 +299,18 @@ func (t *Telemetry) Retrying(m *message.Message, attempt int, why failure.Failur
 		text = "the service has asked for a message at a later time"
 	}
 
+	var errorField slog.Attr // the log omits an empty one
+	if err != nil {
+		errorField = slog.String("error", answer.ErrText(err))
+	}
+
 	retryAt := t.nextAttempt(now.Add(delay))
 	t.log.Info(text,
 		"id", m.LogID(),
 		m.Event.LogFields(),
 		"outcome", why.Outcome.String(),
 		"status", why.Status,
+		errorField,
 		"attempt", attempt,
 		"again_in", retryAt.Sub(now).Round(time.Millisecond).String(),
 		"others_since_last_line", suppressed)

@@ -177,7 +177,7 @@ func startStarved(w *world.World, failures int64) {
 }
 
 func TestAProgramThatRunsOutOfSecondsIsRetried(t *testing.T) {
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		startStarved(w, 1)
 
 		w.PublishTo(world.Queue, jqMessage("a", "1"))
@@ -185,6 +185,7 @@ func TestAProgramThatRunsOutOfSecondsIsRetried(t *testing.T) {
 
 		w.WantRequests("a #2 200")
 		w.WantFinished()
+		must.Contain(t, fmt.Sprint(w.Logged(retryLine, "id=a")), "give rabbitonce more CPU")
 	})
 }
 
