@@ -94,7 +94,7 @@ func (c *invocation) readNamedFile(packagedPath string) error {
 	}
 
 	c.envFileWarnings = prefixWithPath(c.envFile, file.Warnings)
-	c.environ = config.WithDefaults(c.environ, file.Variables)
+	c.addVariables(c.envFile, file.Variables)
 	return nil
 }
 
@@ -117,8 +117,18 @@ func (c *invocation) readPackagedFile(path string) error {
 
 	c.envFileMistakes = prefixWithPath(path, mistakes)
 	c.envFileWarnings = prefixWithPath(path, file.Warnings)
-	c.environ = config.WithDefaults(c.environ, envfile.AsSystemd(content))
+	c.addVariables(path, envfile.AsSystemd(content))
 	return nil
+}
+
+// addVariables adds those variables of the file at path that c.environ lacks.
+func (c *invocation) addVariables(path string, variables []string) {
+	c.environ = config.WithDefaults(c.environ, variables)
+
+	warning := envfile.OverriddenZone(variables, c.environ)
+	if warning != "" {
+		c.envFileWarnings = append(c.envFileWarnings, path+": "+warning)
+	}
 }
 
 func prefixWithPath(path string, notes []string) (located []string) {

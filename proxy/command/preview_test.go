@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	_ "time/tzdata" // for a machine without zones
 
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
@@ -151,6 +152,53 @@ func TestBothMistakesInQuotingAProgramLeadToItsFile(t *testing.T) {
 	file := writeFile(t, filepath.Join(folder, "body.jq"), program+"\n")
 	_, body, notes := previewWithOnly(t, `{"id":7}`, []string{"FORWARD_BODY_FILE=" + file})
 	must.Equal(t, "the output after the remedy", `{"t":"Order 7"}`, body+notes)
+}
+
+func TestAnApostropheInAnEnvFileLeadsToTheBodysFile(t *testing.T) {
+	folder := t.TempDir()
+
+	for _, body := range []string{"jq:{a:\n\"Sant'Angelo\"}", `jq:{a:"Sant'Angelo"}`, `json:{"a":"Sant'Angelo"}`} {
+		for _, prefix := range []string{"", "export "} {
+			quoted := writeFile(t, filepath.Join(folder, "env"), prefix+"FORWARD_BODY='"+body+"'\n")
+			_, _, notes := previewWithOnly(t, `{}`, nil, "--env-file", quoted)
+			must.Contain(t, notes, "apostrophe", "name that in FORWARD_BODY_FILE")
+		}
+
+		file := writeFile(t, filepath.Join(folder, "body"), body+"\n")
+		mended := writeFile(t, filepath.Join(folder, "env"), "FORWARD_BODY_FILE="+file+"\n")
+		_, built, notes := previewWithOnly(t, `{}`, nil, "--env-file", mended)
+		must.Equal(t, "the output after the remedy", `{"a":"Sant'Angelo"}`, built+notes)
+	}
+}
+
+func TestAnInheritedZoneThatChangesAProgramsDayWarns(t *testing.T) {
+	const (
+		program = `jq:[fromdate | strflocaltime("%F")]`
+		message = `"2026-03-31T22:16:03Z"`
+		warning = `the environment's TZ="UTC" overrides this file's TZ="Europe/Rome"`
+	)
+	folder := t.TempDir()
+	withBody := func(setting string) string {
+		return writeFile(t, filepath.Join(folder, "env"), "TZ=Europe/Rome\n"+setting)
+	}
+
+	for _, setting := range []string{"FORWARD_BODY='" + program + "'", "FORWARD_BODY_FILE=" + writeFile(t, folder+"/body.jq", program)} {
+		file := withBody(setting)
+
+		_, body, notes := previewWithOnly(t, message, []string{"TZ=UTC"}, "--env-file", file)
+		must.Contain(t, body+notes, "2026-03-31", warning)
+
+		for _, environ := range [][]string{nil, {"TZ="}, {"TZ=Europe/Rome"}, {"TZ=:Europe/Rome"}} {
+			_, body, notes = previewWithOnly(t, message, environ, "--env-file", file)
+			must.Equal(t, "the output with "+strings.Join(environ, ""), `["2026-04-01"]`, body+notes)
+		}
+	}
+
+	_, report := outputOf(t, slices.Concat(unreachable, []string{"TZ=UTC"}), "check", "--env-file", withBody("FORWARD_BODY='"+program+"'"))
+	must.Contain(t, report, warning, "local times in UTC")
+
+	_, _, notes := previewWithOnly(t, message, []string{"TZ=UTC"}, "--env-file", withBody("FORWARD_BODY=jq:[.]"))
+	must.Equal(t, "the notes without local time", "", notes)
 }
 
 func TestPreviewMasksSecrets(t *testing.T) {

@@ -46,9 +46,12 @@ func (e *environment) prepareProgram(setting string, template forward.BodyTempla
 	zone, err := loadZone(e.vars["TZ"], imageZones)
 	if err != nil {
 		e.problem(name, "the program uses local time, but %v", err)
-		zone = time.UTC // so that the program causes no further problem
+		program.SetZone(time.UTC) // so that the program causes no further problem
+		return
 	}
+
 	program.SetZone(zone)
+	e.notes = appendOnce(e.notes, "TZ: jq programs write local times in "+zone.String())
 }
 
 // loadZone returns the zone that a value of TZ names, from the host's data or else from an archive.

@@ -173,11 +173,21 @@ func (v *valueScanner) checkTextAfterQuote(afterBlank bool) error {
 	spansLines := v.input.line > v.startLine
 	commentFollows := v.input.startsWith("#")
 	if spansLines && !v.exported && !commentFollows {
-		return v.errorf("the quote is closed only within line %d: close it at the value's end", v.input.line)
+		return v.errorf("the quote is closed only within line %d: %s", v.input.line, v.quoteRemedy("close it at the value's end"))
 	}
 
-	v.warn("text follows the closing quote, and is joined to the value: quote the whole value")
+	v.warn("text follows the closing quote, and is joined to the value: " + v.quoteRemedy("quote the whole value"))
 	return nil
+}
+
+// quoteRemedy returns the usual remedy, except for a body, which can need both kinds of quotes itself.
+func (v *valueScanner) quoteRemedy(usual string) string {
+	isBody := strings.HasSuffix(v.name, "_BODY") || jq.IsProgram(v.text.String())
+	if !isBody || v.kind == notASetting {
+		return usual
+	}
+	return "an apostrophe or a quote within the value can cause this, so save the value in a file, " +
+		"and name that in " + v.name + "_FILE instead"
 }
 
 // scanQuoted reads a quoted part, from its opening quote to its closing one. Text in single quotes is literal.
@@ -203,7 +213,7 @@ func (v *valueScanner) scanQuoted() error {
 			}
 		}
 	}
-	return v.errorf("a quote is never closed: close it, or put a value that contains one into the other kind of quotes")
+	return v.errorf("a quote is never closed: %s", v.quoteRemedy("close it, or put a value that contains one into the other kind of quotes"))
 }
 
 // scanEscape reads a backslash outside quotes, and the byte after it. It drops the backslash, as systemd and a shell
