@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/itchyny/gojq"
+
+	"rabbitonce/proxy/internal/base/manual"
 )
 
 // prelude puts a guard before each built-in function that turns numbers into text. Interpolation and the formats, such
@@ -30,10 +32,13 @@ def _multiply(a; b): a * b;
 def fromjson: _strict_fromjson;
 .`
 
+// exactSums is the remedy for prices. No formula is both short and right: .price*100|round makes 100 of 1.005.
+const exactSums = manual.Address + "docs/5-reference/jq.md#cents-and-sums"
+
 var (
 	errNull       = errors.New("is null: check the spelling, or give a default with // if it may be missing")
-	errInexact    = errors.New("was computed, and needs more than 15 digits: compute in whole units with round, as in .price*100|round")
-	errTextFactor = errors.New("is a text, which * would repeat: convert it first, as in (.price|tonumber)*100")
+	errInexact    = errors.New("was computed, and needs more than 15 digits: compute in whole units, as in " + exactSums)
+	errTextFactor = errors.New("is a text, which * would repeat: use tonumber, and compute prices as in " + exactSums)
 	errOversized  = errors.New("is too large or too deeply nested for a body: look for a loop that does not end")
 )
 

@@ -25,6 +25,7 @@ func sampleValue(placeholder string) string {
 	}[placeholder]
 }
 
+// parse stops the program's clock, so that no load on the machine can reach maxTime.
 func parse(t testing.TB, setting string) *Program {
 	t.Helper()
 
@@ -32,6 +33,8 @@ func parse(t testing.TB, setting string) *Program {
 	if err != nil {
 		t.Fatalf("%s: %v", setting, err)
 	}
+
+	program.now = func() time.Time { return time.Unix(0, 0) }
 	return program
 }
 
@@ -54,6 +57,7 @@ func TestAProgramBuildsItsBody(t *testing.T) {
 		{`jq:["0"*(4-length)+., (tonumber*2)]`, `"12"`, `["0012",24]`},
 		{`jq:.a += 1 | .b *= 2`, `{"a":1,"b":3}`, `{"a":2,"b":6}`},
 		{`jq:def f: 1; {a:f} + {b:(def g: 2; g + f)}`, `0`, `{"a":1,"b":3}`},
+		{`jq:[."größe"]`, `{"größe":1}`, `[1]`},
 		{`jq:fromjson`, `"{\"a\":1.10}"`, `{"a":1.10}`},
 		{`jq:[try fromjson catch 0]`, `"{"`, `[0]`},
 		{`jq:[tojson, join("-"), @csv, @uri "a\(.[1])", (.[0]|@base64)]`, `[1," "]`, `["[1,\" \"]","1- ","1,\" \"","a%20","MQ=="]`},
@@ -86,6 +90,8 @@ func TestAFaultyProgramIsRefusedWithoutQuotingIt(t *testing.T) {
 	for setting, want := range map[string]string{
 		"jq:{a:1,\n b:1 \"hunter2\"}": "invalid jq at line 2, column 6",
 		`jq:{a:"hunter2`:              "invalid jq",
+		`jq:[test("\p{L}")]`:          `write \\ for a backslash`,
+		`jq:[.größe]`:                 `."größe"`,
 		`jq:`:                         "no expression",
 		"jq:[\"\xff\"]":               "not UTF-8",
 		`jq:{a:.hunter2, b:hunter2}`:  "unknown function at line 1, column 19",
@@ -202,12 +208,9 @@ func TestAnEndlessProgramEndsBeforeItFillsTheMemory(t *testing.T) {
 		`jq:[1] | until(false; (.+.)?)`: "too large",
 	} {
 		var before, after runtime.MemStats
-		var err error
 
 		runtime.ReadMemStats(&before)
-		synctest.Test(t, func(t *testing.T) { // no load can reach maxTime here
-			_, err = parse(t, setting).Render(nil, []byte("0"), sampleValue)
-		})
+		_, err := parse(t, setting).Render(nil, []byte("0"), sampleValue)
 		runtime.ReadMemStats(&after)
 
 		wantError(t, setting, err, want)
@@ -219,7 +222,7 @@ func TestAnEndlessProgramEndsBeforeItFillsTheMemory(t *testing.T) {
 
 func TestSlowStepsEndARunButOneSuspensionDoesNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		limit := &runLimit{run: parse(t, `jq:.`).code.Run(nil)}
+		limit := &runLimit{run: parse(t, `jq:.`).code.Run(nil), now: time.Now}
 		stepAfter := func(pause time.Duration) {
 			time.Sleep(pause)
 			for range checkInterval {
@@ -241,6 +244,22 @@ func TestSlowStepsEndARunButOneSuspensionDoesNot(t *testing.T) {
 		err := parse(t, `jq:.`).explain(limit.Err(), nil, nil)
 		postponed, _ := errors.AsType[*postponedError](err)
 		must.Equal(t, "the outcome", forward.Fail, postponed.Outcome())
+	})
+}
+
+func TestARunEndsByItsProgramsClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		program, err := Parse(`jq:[until(. == 30000; .+1)]`)
+		must.Succeed(t, err)
+
+		now := program.now
+		program.now = func() time.Time {
+			time.Sleep(time.Second)
+			return now()
+		}
+
+		_, err = program.Render(nil, []byte("0"), nil)
+		must.Equal(t, "is too slow", true, errors.Is(err, ErrTooSlow))
 	})
 }
 

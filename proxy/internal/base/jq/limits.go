@@ -46,6 +46,7 @@ var ErrTooSlow error = &postponedError{
 type runLimit struct {
 	context.Context
 	run       gojq.Iter
+	now       func() time.Time
 	steps     int
 	elapsed   time.Duration
 	checkedAt time.Time
@@ -75,7 +76,7 @@ func (l *runLimit) Err() error { return l.err }
 
 // noteTime counts only a part of a long gap, so that a suspended process does not fail a sound message.
 func (l *runLimit) noteTime() {
-	now := time.Now()
+	now := l.now()
 	if !l.checkedAt.IsZero() {
 		l.elapsed += min(now.Sub(l.checkedAt), maxTime/10)
 	}

@@ -176,6 +176,27 @@ func TestTheManualsSumsAgreeWithExactDecimalArithmetic(t *testing.T) {
 	})
 }
 
+func TestTheManualWritesTwoFixedDecimals(t *testing.T) {
+	_, examples := manualExamples(t)
+	program := parse(t, examples[1].setting)
+
+	for _, cents := range []int64{0, 1, -1, 5, 10, -50, 99, 100, -100, 750, 1999, -1999, 100_001, 9_999_999_999} {
+		want := big.NewRat(cents, 100).FloatString(2)
+
+		body, err := program.Render(nil, fmt.Appendf(nil, `{"shipping":%s,"lines":[{"quantity":1,"unitPrice":1}]}`, want), nil)
+		must.Succeed(t, err)
+		must.Contain(t, string(body), `"shippingText":"`+want+`"`)
+	}
+}
+
+func TestTheRemedyForAPriceIsTheManualsExactProgram(t *testing.T) {
+	for _, price := range []string{`19.99`, `"19.99"`} {
+		_, err := parse(t, `jq:[.*100]`).Render(nil, []byte(price), nil)
+		wantError(t, price, err, "docs/5-reference/jq.md#cents-and-sums")
+	}
+	must.Contain(t, manualPage(t), "\n### Cents and sums\n")
+}
+
 func TestTheManualsSumsRefuseMoreDecimalsButNotARoundingError(t *testing.T) {
 	for _, program := range programsWithSums(t) {
 		for line, want := range map[string]string{

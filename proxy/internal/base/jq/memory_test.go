@@ -21,10 +21,8 @@ func TestARangeEndsBeforeItOutgrowsTheMemory(t *testing.T) {
 		`jq:def copies: range(.quantity) as $i | . + {$i}; [.] | map(copies)`,
 		`jq:reduce range(.quantity) as $i (null; {next: .})`,
 	} {
-		synctest.Test(t, func(t *testing.T) { // no load can reach maxTime here
-			_, err := parse(t, setting).Render(nil, []byte(message), nil)
-			wantError(t, setting, err, "more than 32 MiB: check the number that range gets at line 1")
-		})
+		_, err := parse(t, setting).Render(nil, []byte(message), nil)
+		wantError(t, setting, err, "more than 32 MiB: check the number that range gets at line 1")
 	}
 }
 

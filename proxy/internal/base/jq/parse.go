@@ -57,6 +57,7 @@ type Program struct {
 	literals  literals
 	secrets   []string
 	turns     *Turns
+	now       func() time.Time // the clock for maxTime
 
 	needsZone bool
 	zone      *time.Location
@@ -92,7 +93,7 @@ func Parse(setting string) (*Program, error) {
 		return nil, err
 	}
 
-	p := &Program{setting: setting, format: formats[prefix], turns: NewTurns()}
+	p := &Program{setting: setting, format: formats[prefix], turns: NewTurns(), now: time.Now}
 	p.secrets = secretsOf(query, prefix == xmlPrefix)
 	p.needsZone = calls(query, "localtime", "strflocaltime")
 	p.review(query)
@@ -144,7 +145,9 @@ func explainSyntax(setting string, start int, err error) error {
 	if syntax, ok := errors.AsType[*gojq.ParseError](err); ok {
 		offset += max(syntax.Offset-len(syntax.Token), 0)
 	}
-	return fmt.Errorf("the program has invalid jq at %s: check its quotes, commas and brackets", position(setting, offset))
+
+	const remedy = `check its quotes, commas and brackets, write \\ for a backslash, and quote a field that is not ASCII, as in ."größe"`
+	return fmt.Errorf("the program has invalid jq at %s: %s", position(setting, offset), remedy)
 }
 
 // explainUnknownName gives a position in place of the name, which may be a password without its quotes.

@@ -94,7 +94,7 @@ func (p *Program) run(code *gojq.Code, input any, values []any, memory int) (res
 		}
 	}()
 
-	limit := &runLimit{Context: context.Background()}
+	limit := &runLimit{Context: context.Background(), now: p.now}
 	if len(p.rangePlaces) > 0 {
 		limit.memory = newMemoryLimit(memory)
 	}

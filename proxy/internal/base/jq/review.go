@@ -16,8 +16,10 @@ const (
 		"use no lookahead, lookbehind or backreference, and only the flags g, i and m"
 	zoneByName = "reads a zone's name with %Z, which counts as UTC unless the host is in that zone: have the publisher write an offset"
 
-	asciiClass = `has \w, \s, \b or a class such as [:alpha:], which match only ASCII, unlike in jq: ` +
-		`write \p{L} for letters, and \p{Z} for spaces`
+	asciiClass = `has \w or a class such as [:alpha:], which match only ASCII, unlike in jq: if other letters can occur, ` +
+		`replace [:alpha:] with \\p{L}, and \\w with [\\p{L}\\p{N}_], or within brackets with \\p{L}\\p{N}_`
+	asciiBoundary = `has \b, which knows only ASCII, unlike in jq: if other letters can occur, ` +
+		`take the words with scan("[\\p{L}\\p{N}_]+")`
 	zoneByOffset = "reads an offset with %z, and converts the time to UTC, unlike jq: for a local date, use fromdate and strflocaltime"
 	keyOrder     = "takes an object's values in the order of their keys' names, unlike jq: if the order matters, write [.street, .city]"
 )
@@ -26,7 +28,9 @@ var (
 	// flagsArgument gives, for each function that begins with a regular expression, which argument has its flags.
 	flagsArgument = map[string]int{"test": 1, "match": 1, "capture": 1, "scan": 1, "splits": 1, "split": 1, "sub": 2, "gsub": 2}
 
-	asciiOnly = regexp.MustCompile(`\\[wWsSbB]|\[:\^?(alpha|alnum|lower|upper|space|word):\]`)
+	// asciiLetters leaves out \s, which misses only rare spaces, and is right for most programs that have it.
+	asciiLetters = regexp.MustCompile(`\\[wW]|\[:\^?(alpha|alnum|lower|upper|word):\]`)
+	wordBoundary = regexp.MustCompile(`\\[bB]`)
 )
 
 // Warnings returns the likely mistakes that do not prevent a start, because released versions accept them.
@@ -111,8 +115,11 @@ func reviewPattern(function *gojq.Func) (warning, difference string) {
 	}
 
 	pattern := strings.ReplaceAll(textsIn(function.Args[0]), `\\`, "")
-	if asciiOnly.MatchString(pattern) {
+	switch {
+	case asciiLetters.MatchString(pattern):
 		return "", asciiClass
+	case wordBoundary.MatchString(pattern):
+		return "", asciiBoundary
 	}
 	return "", ""
 }

@@ -66,8 +66,10 @@ func TestAProgramIsReviewedWithoutQuotingIt(t *testing.T) {
 		`strptime("%F %Z")`:                {warning: zoneByName},
 		`strptime("%FT%T%z")`:              {difference: zoneByOffset},
 		`gsub("[^\\w ]"; "")`:              {difference: asciiClass},
-		`test("\\b\(.a)")`:                 {difference: asciiClass},
-		`splits("\\s" + "+")`:              {difference: asciiClass},
+		`test("\\b\(.a)")`:                 {difference: asciiBoundary},
+		`splits("\\W" + "+")`:              {difference: asciiClass},
+		`gsub("\\s+"; " ")`:                {},
+		`test("[[:space:]]\\S")`:           {},
 		`scan("[[:alpha:]]")`:              {difference: asciiClass},
 		`gsub("[^\\p{L}\\d]"; "\\w"; "i")`: {},
 		`test("\\\\w")`:                    {},
@@ -82,6 +84,22 @@ func TestAProgramIsReviewedWithoutQuotingIt(t *testing.T) {
 		const place = "at line 1, column 5, the program "
 		must.Equal(t, text, want.warning, strings.TrimPrefix(strings.Join(program.Warnings(), "\n"), place))
 		must.Equal(t, text, want.difference, strings.TrimPrefix(strings.Join(program.Differences(), "\n"), place))
+	}
+}
+
+func TestTheRemediesForASCIIWorkAsPrinted(t *testing.T) {
+	for _, test := range []struct{ finding, remedy, program, want string }{
+		{asciiClass, `[\\p{L}\\p{N}_]`, `scan("%s+")`, `["Müller","1_2"]`},
+		{asciiClass, `\\p{L}\\p{N}_`, `gsub("[^%s ]"; "")`, `["Müller 1_2"]`},
+		{asciiClass, `\\p{L}`, `scan("[%s]+")`, `["Müller"]`},
+		{asciiBoundary, `scan("[\\p{L}\\p{N}_]+")`, `%s`, `["Müller","1_2"]`},
+	} {
+		must.Contain(t, test.finding, test.remedy)
+		program := parse(t, "jq:["+fmt.Sprintf(test.program, test.remedy)+"]")
+
+		body, err := program.Render(nil, []byte(`"Müller, 1_2"`), nil)
+		must.Succeed(t, err)
+		must.Equal(t, test.remedy, test.want, string(body)+strings.Join(program.Differences(), ""))
 	}
 }
 

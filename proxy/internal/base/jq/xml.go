@@ -14,7 +14,7 @@ const (
 )
 
 var (
-	errNoElement = errors.New("has a list that does not begin with an element's name, written in the program: " +
+	errNoElement = errors.New("has a list that does not begin with an element's name, written in the program without spaces: " +
 		`for the items of a list, write (.tags[] | ["tag", .])`)
 	errNoAttribute = errors.New("has an object whose keys are not names of attributes, written in the program: " +
 		"select each value, as in {id: .id}")

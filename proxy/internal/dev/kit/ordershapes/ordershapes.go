@@ -22,6 +22,7 @@ type shape struct {
 	name     string
 	old, new string
 	refused  string   // the field that an error must name; empty if the order is valid
+	unnamed  bool     // the error may name another field
 	inBody   []string // for a valid order, pairs of an old and a new text in the body
 }
 
@@ -36,6 +37,12 @@ var shapes = []shape{
 	{name: "renamed options", old: `"options"`, new: `"extras"`, refused: "options"},
 	{name: "renamed lines", old: `"lines"`, new: `"items"`, refused: "lines"},
 	{name: "no lines", old: lines, new: `"lines": []`, refused: "lines"},
+	{name: "null as a line", old: `19.9975}`, new: `19.9975}, null`, refused: "lines", unnamed: true},
+	{name: "an empty SKU", old: `"MUG"`, new: `""`, refused: "sku"},
+	{name: "an empty number", old: `"A-17"`, new: `""`, refused: "orderId"},
+	{name: "an empty date", old: `"2026-03-14T09:30:00Z"`, new: `""`, refused: "placedAt"},
+	{name: "an empty customer", old: `"Ann"`, new: `""`, refused: "customer"},
+	{name: "an empty quantity", old: `: 37`, new: `: ""`, refused: "quantity"},
 	{name: "null as a quantity", old: `: 37`, new: `: null`, refused: "quantity"},
 	{name: "a word as a quantity", old: `: 37`, new: `: "two"`, refused: "quantity"},
 	{name: "a comma in a price", old: `4.35`, new: `"4,35"`, refused: "unitPrice"},
@@ -78,7 +85,9 @@ func Test(t *testing.T, source string, build func(message string) (body string, 
 			if err == nil {
 				t.Fatalf("the example builds %s", body)
 			}
-			must.Contain(t, err.Error(), s.refused)
+			if !s.unnamed {
+				must.Contain(t, err.Error(), s.refused)
+			}
 		})
 	}
 }
