@@ -14,6 +14,7 @@ PAGES = [
     Path("docs/5-reference/logs.md"),
     Path("docs/5-reference/metrics.md"),
     Path("docs/5-reference/commands.md"),
+    Path("docs/3-run/notices.md"),
     Path("docs/3-run/troubleshooting.md"),
 ]
 

@@ -10,14 +10,23 @@ import (
 	"rabbitonce/proxy/internal/request/backlog"
 	"rabbitonce/proxy/internal/request/duplicaterun"
 	"rabbitonce/proxy/internal/request/failure"
+	"rabbitonce/proxy/internal/request/pace"
+	"rabbitonce/proxy/internal/request/proxyprobe"
 	"rabbitonce/proxy/internal/request/refusal"
 	"rabbitonce/proxy/internal/request/sharedid"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/status"
 )
 
-// TestConditions: each condition is found where it should be, is the only one found, and shows the facts that an operator needs.
-func TestConditions(t *testing.T) {
+type conditionCase struct {
+	change  func(*status.Snapshot)
+	notices string   // their names
+	impact  string   // in or below the headline
+	shows   []string // the first in the headline, the others anywhere
+}
+
+// conditionCases are also the source of the manual's list of headlines, so each headline needs a case.
+func conditionCases() map[string]conditionCase {
 	type snapshot = *status.Snapshot
 	const stopped, slowed, consumed = "is stopped", "is slowed down", "is consumed"
 	refused, notYet := downWith("dial tcp: refused", ""), downWith(status.NotReachedYet, "")
@@ -54,13 +63,8 @@ func TestConditions(t *testing.T) {
 		}
 	}
 	const webPage = "a web page counted as success"
-	tried := map[string]bool{}
-	for name, c := range map[string]struct {
-		change  func(snapshot)
-		notices string   // their names
-		impact  string   // in or below the headline
-		shows   []string // the first in the headline, the others anywhere
-	}{
+
+	return map[string]conditionCase{
 		"all well":               {func(snapshot) {}, "", consumed, nil},
 		"paused":                 {paused("admin", halted), "paused", stopped, []string{"rabbitonce pause", "rabbitonce resume orders"}},
 		"deleted during a pause": {paused("admin", downWith("no queue", "queue-missing")), "paused broker", stopped, []string{"1 more problem", "are lost"}},
@@ -137,6 +141,40 @@ func TestConditions(t *testing.T) {
 		"long, and none waits":  {func(s snapshot) { s.Oldest, s.InFlight = ago(time.Minute), 1 }, "", consumed, nil},
 		"just begun":            {func(s snapshot) { s.Oldest, s.InFlight, s.Waiting = ago(time.Second), 1, 9 }, "", consumed, nil},
 		"hint":                  {func(s snapshot) { s.Hint = "set FORWARD_STATUS_DONE" }, "hint", consumed, []string{"", "Set FORWARD_STATUS_DONE."}},
+
+		"paused everywhere": {paused("all-replicas", halted), "paused", stopped, []string{"on all replicas", "A restart does not end"}},
+		"unhealthy": {
+			func(s snapshot) { s.Service = downWith("status 503", proxyprobe.WhyUnhealthy) },
+			"service", stopped,
+			[]string{"is unhealthy", "status 503"},
+		},
+		"down behind its proxy": {
+			func(s snapshot) { s.Service = downWith("status 502", status.WhyBehindProxy) },
+			"service", stopped,
+			[]string{"is down behind its proxy", "status 502"},
+		},
+		"first checks under a rate": {
+			func(s snapshot) { s.Service = downWith("waiting", pace.WhyStarting) },
+			"service", "",
+			[]string{"", "wait for FORWARD_RATE"},
+		},
+		"dead-letter queue down": {
+			func(s snapshot) { s.QueuesDown = map[string]string{"orders.dead": "no leader"} },
+			"own-queue-down", consumed,
+			[]string{"dead-letter queue is down", "orders.dead: no leader"},
+		},
+		"both kinds of queue down": {
+			func(s snapshot) {
+				s.QueuesDown = map[string]string{"orders.dead": "no leader", "orders.wait.2m": "no leader"}
+			},
+			"own-queue-down", consumed,
+			[]string{"dead-letter queue and a wait queue are down"},
+		},
+		"shared dead-letter queue": {
+			func(s snapshot) { waiting(23)(s); s.DeadLettersSharedBy = []string{"orders", "refunds"} },
+			"dead-letters", consumed,
+			[]string{"in a shared queue", "They may all belong to one"},
+		},
 
 		"a stranger":   {func(s snapshot) { s.Service = downWith("200 (text/html)", status.WhyStranger) }, "service", stopped, []string{"Waiting: something other", "text/html"}},
 		"presumed":     {func(s snapshot) { s.Service = downWith("503", status.WhyPresumed) }, "service", stopped, []string{"may be down", "FORWARD_HEALTH_PATH"}},
@@ -296,7 +334,13 @@ func TestConditions(t *testing.T) {
 		"letters gone": {waiting(0), "", consumed, nil},
 		"by reject":    {dead("", nil), "dead-letters", consumed, []string{"dead-lettered", "dropped", "redrive orders <span>--from"}},
 		"conflicts":    {dead("orders.dead", map[string]uint64{"conflict": 1}), "dead-letters", consumed, []string{"dead-lettered", "new ID", "different body"}},
-	} {
+	}
+}
+
+// TestConditions: each condition is found where it should be, is the only one found, and shows the facts that an operator needs.
+func TestConditions(t *testing.T) {
+	tried := map[string]bool{}
+	for name, c := range conditionCases() {
 		t.Run(name, func(t *testing.T) {
 			s := allWell()
 			c.change(&s)

@@ -8,15 +8,24 @@ import (
 	"rabbitonce/proxy/status"
 )
 
-func TestOutboxOnThePage(t *testing.T) {
+type outboxCase struct {
+	outbox         status.Outbox
+	headline, text string
+}
+
+func (c outboxCase) snapshot() status.Snapshot {
+	s := allWell()
+	s.Publishing, s.Outbox = &status.Publishing{State: status.PublishingConnected}, &c.outbox
+	return s
+}
+
+func outboxCases() []outboxCase {
 	up := allWell().Store
 	failedAgo := func(d time.Duration) *status.OutboxFailure {
 		return &status.OutboxFailure{At: time.Now().Add(-d), Reason: "unrouted"}
 	}
-	for _, c := range []struct {
-		outbox         status.Outbox
-		headline, text string
-	}{
+
+	return []outboxCase{
 		{status.Outbox{Database: up, Published: 7, LastFailure: failedAgo(time.Hour)}, "The queue is consumed", "7 published"},
 		{status.Outbox{Database: downWith(status.NotReachedYet, "")}, "The queue is consumed", "has not answered yet"},
 		{status.Outbox{Database: downWith("refused", "")}, "The outbox table cannot be used", "refused"},
@@ -25,9 +34,12 @@ func TestOutboxOnThePage(t *testing.T) {
 		{status.Outbox{Database: up, Rows: &status.OutboxRows{Later: 50, NextDueSeconds: 5 * 3600}}, "The queue is consumed", "50 due later (next in 5"},
 		{status.Outbox{Database: up, Discarded: 3}, "The queue is consumed", "3 discarded"},
 		{status.Outbox{Database: up, LagSeconds: 120}, "behind", "add replicas"},
-	} {
-		s := allWell()
-		s.Publishing, s.Outbox = &status.Publishing{State: status.PublishingConnected}, &c.outbox
+	}
+}
+
+func TestOutboxOnThePage(t *testing.T) {
+	for _, c := range outboxCases() {
+		s := c.snapshot()
 		_, headline := viewOf(s).headline()
 		must.Contain(t, headline, c.headline)
 		checkManualPages(t, viewOf(s))

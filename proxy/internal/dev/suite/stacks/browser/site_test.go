@@ -97,7 +97,7 @@ func (r siteReader) testSearch(t *testing.T) {
 		{"legacy", "timeout duplicate legacy", "2-adopt/unchanged-application.html"},
 		{"ttl", "deduplication window", "5-reference/stores.html"},
 		{"dlq", "replay dead letter queue", "3-run/dead-letters.html"},
-		{"notice", "messages with an empty body were skipped as duplicates", "5-reference/message-ids.html"},
+		{"notice", "messages with an empty body were skipped as duplicates", "3-run/notices.html"},
 	} {
 		r.waitUntil(t, dialog+`.querySelector("input")`)
 		r.clickOn(t, `[...document.querySelectorAll(".md-search__button, .md-header [for=__search]")].find(e => e.offsetWidth)`)
