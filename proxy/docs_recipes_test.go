@@ -16,7 +16,6 @@ const recipeIndex = "docs/2-adopt/recipes/README.md"
 var (
 	// quotedExample matches a link to an example's file at the end of a paragraph, and the block that follows.
 	quotedExample = regexp.MustCompile("(?s)\\]\\(\\.\\./\\.\\./(examples/frameworks/[^)]+)\\):\n\n```\\w*\n(.*?)```")
-	recipeSQL     = regexp.MustCompile("(?s)```sql\n(.*?)```")
 	recipeSetting = regexp.MustCompile(`(?m)^(\w+)=("[^"]*"|.*)`)
 	inboxTable    = regexp.MustCompile(`CREATE TABLE processed_messages[^;]*;`)
 	sqlSpacing    = regexp.MustCompile(`(\s|--.*)+`)
@@ -28,34 +27,34 @@ func TestRecipesHaveTheirPartsInOrder(t *testing.T) {
 
 		rest := doctest.Read(t, page)
 		for _, part := range []struct{ heading, text string }{
-			{"## The table", "```sql"},
-			{"## The inbox", "```"},
+			{"## The table", "](../../examples/inbox/table-postgresql.sql)"},
+			{"## The inbox", "](../../examples/frameworks/"},
 			{"## The route", "```"},
 			{"## The settings", "/rabbitonce.env):"},
 			{"## Verify it", "```sh\nrabbitonce verify --env-file rabbitonce.env "},
-			{"## Next", "](../migration.md)"},
 		} {
 			must.Contain(t, rest, part.heading)
 			must.Contain(t, doctest.Section(t, page, part.heading), part.text)
 			_, rest, _ = strings.Cut(rest, part.heading)
 		}
+
+		must.Contain(t, rest, "](../migration.md)")
 	})
 }
 
 // The examples run on schema.sql, and the tables of handler.md are tested on each database.
-func TestRecipesShowTheTestedTable(t *testing.T) {
+func TestRecipesLinkTheTestedTables(t *testing.T) {
 	firstTable := func(file string) string {
 		return sqlSpacing.ReplaceAllString(inboxTable.FindString(doctest.Read(t, file)), " ")
 	}
-	want := firstTable("docs/examples/inbox/schema.sql")
+	const folder = "docs/examples/inbox/"
 
-	forEachRecipe(t, func(t *testing.T, page string) {
-		must.Equal(t, "the table for PostgreSQL", want, firstTable(page))
+	must.Equal(t, "the table for PostgreSQL", firstTable(folder+"schema.sql"), firstTable(folder+"table-postgresql.sql"))
 
-		for _, block := range recipeSQL.FindAllStringSubmatch(doctest.Read(t, page), -1) {
-			must.Contain(t, doctest.Read(t, "docs/2-adopt/handler.md"), block[1])
-		}
-	})
+	for _, file := range []string{"table-postgresql.sql", "table-mysql.sql"} {
+		must.Contain(t, doctest.Read(t, folder+file), "CREATE TABLE processed_messages")
+		must.Contain(t, doctest.Section(t, "docs/2-adopt/handler.md", "## Using the key"), doctest.Read(t, folder+file))
+	}
 }
 
 func TestRecipesQuoteTheirExamples(t *testing.T) {
@@ -63,7 +62,7 @@ func TestRecipesQuoteTheirExamples(t *testing.T) {
 		text := doctest.Read(t, page)
 		quotes := quotedExample.FindAllStringSubmatch(text, -1)
 
-		testedElsewhere := strings.Count(text, "```sql") + strings.Count(text, "```sh\nrabbitonce verify")
+		testedElsewhere := strings.Count(text, "```sh\nrabbitonce verify")
 		must.Equal(t, "blocks that name their file", strings.Count(text, "```")/2-testedElsewhere, len(quotes))
 
 		for _, quote := range quotes {

@@ -13,6 +13,23 @@
 // outside keys, dates, and the counts of rows by short texts, enums, booleans and NULL. If no table holds the key, the
 // remedies also fit a handler that goes by the status of a row.
 //
+// The trials are meant to find these flaws:
+//
+//   - repeat: no inbox; a write outside the duplicate check; keys in memory; a hash of the body as the key;
+//     409 for a duplicate.
+//   - similar-keys: a short or case-blind column.
+//   - no-key: a stored empty key.
+//   - two-queues: a key without its queue.
+//   - neighbours: a lost update.
+//   - overtake: a check before the insert; an ORM's merge; 204 while the first request can still fail; a lock that expires.
+//   - statement: a swallowed error; 400 for a temporary error.
+//   - integrity: any such error taken for a duplicate.
+//   - failing-body: a key that is committed without the work.
+//   - commit: an answer before the commit.
+//   - connection: key and work in two transactions.
+//   - crash: a key that only a catch removes.
+//   - burst: BEGIN and COMMIT through a pool.
+//
 // The trials have these rules, beyond the table in docs/2-adopt/verify.md:
 //
 //   - repeat: a change in a column outside the effect is a question, except in update times.

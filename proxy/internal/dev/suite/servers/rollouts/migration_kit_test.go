@@ -176,14 +176,14 @@ func startPHPShop(d *fixture.Deployment) *phpShop {
 	d.Cleanup(func() { d.Must(database.Close()) })
 
 	shop := &phpShop{deployment: d, database: database, folder: d.TempDir(), url: "http://" + addr}
-	shop.query(shop.recipeBlock("## The table", "sql"))
+	shop.query(doctest.Read(d, "docs/examples/inbox/table-postgresql.sql"))
 	shop.query("CREATE TABLE placed (body text)")
 
 	for name, text := range map[string]string{"shop.php": shopCode, "worker.php": workerCode, "broken": ""} {
 		shop.write(name, text)
 	}
 	for _, name := range []string{"keys.php", "health.php"} {
-		shop.write(name, doctest.Read(d, "docs/examples/frameworks/php/"+name))
+		shop.copyExample(name)
 	}
 
 	server, err := testkit.StartProgram(d.Ctx, testkit.ProgramOptions{
@@ -209,16 +209,17 @@ func (p *phpShop) write(name, text string) {
 	p.deployment.Must(os.WriteFile(filepath.Join(p.folder, name), []byte(text), 0o600))
 }
 
-// writeFromRecipe saves the code that the recipe for plain PHP shows under a heading.
-func (p *phpShop) writeFromRecipe(name, heading string) {
-	p.write(name, p.recipeBlock(heading, "php"))
+// copyExample saves a file that the recipe for plain PHP links to.
+func (p *phpShop) copyExample(name string) {
+	p.write(name, doctest.Read(p.deployment, "docs/examples/frameworks/php/"+name))
 }
 
-func (p *phpShop) recipeBlock(heading, language string) string {
+// writeFromRecipe saves the code that the recipe for plain PHP shows under a heading.
+func (p *phpShop) writeFromRecipe(name, heading string) {
 	section := doctest.Section(p.deployment, "docs/2-adopt/recipes/php.md", heading)
-	_, code, _ := strings.Cut(section, "```"+language+"\n")
+	_, code, _ := strings.Cut(section, "```php\n")
 	code, _, _ = strings.Cut(code, "```")
-	return code
+	p.write(name, code)
 }
 
 func (p *phpShop) query(statement string) string {

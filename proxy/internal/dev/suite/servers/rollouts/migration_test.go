@@ -32,7 +32,7 @@ func TestTheMigrationGuideLosesNoOrder(t *testing.T) {
 
 	// 1. Bind your dead-letter exchange. 2. Add an HTTP handler.
 	guide.run(guide.next("sh"), nil)
-	shop.writeFromRecipe("process.php", "## The inbox")
+	shop.copyExample("process.php")
 	shop.writeFromRecipe("orders.php", "## The route")
 	must.Equal(t, "the answer to a GET", http.StatusMethodNotAllowed, shop.get("/orders.php"))
 	stopConsumer := shop.startConsumer()

@@ -16,7 +16,10 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
-const plainPHPPage = "docs/2-adopt/recipes/php.md"
+const (
+	plainPHPPage = "docs/2-adopt/recipes/php.md"
+	mysqlTable   = "docs/examples/inbox/table-mysql.sql"
+)
 
 // plainPHPStack is not among stacks, because it has no token and no middleware.
 var plainPHPStack = stack{
@@ -61,7 +64,7 @@ func TestPlainPHPRecipeOnMariaDB(t *testing.T) {
 	t.Cleanup(func() { must.Succeed(t, server.Close()) })
 
 	page := doctest.Read(t, plainPHPPage)
-	inbox := regexp.MustCompile(`CREATE TABLE [^;]* ENGINE=InnoDB;`).FindString(page)
+	inbox := regexp.MustCompile(`CREATE TABLE [^;]* ENGINE=InnoDB;`).FindString(doctest.Read(t, mysqlTable))
 	must.Succeed(t, testkit.ExecSQL(t.Context(), "mysql://root@"+server.Addr+"/mysql", `
 		CREATE DATABASE shop_test; USE shop_test; CREATE USER shop IDENTIFIED BY 'secret';
 		GRANT ALL ON shop_test.* TO shop; GRANT RELOAD ON *.* TO shop;

@@ -102,7 +102,7 @@ func TestTruncateOnMariaDBIsADeadLetter(t *testing.T) {
 	must.Succeed(t, err)
 	t.Cleanup(func() { must.Succeed(t, server.Close()) })
 
-	inbox := regexp.MustCompile(`CREATE TABLE [^;]* ENGINE=InnoDB;`).FindString(doctest.Read(t, plainPHPPage))
+	inbox := regexp.MustCompile(`CREATE TABLE [^;]* ENGINE=InnoDB;`).FindString(doctest.Read(t, mysqlTable))
 	must.Succeed(t, testkit.ExecSQL(t.Context(), "mysql://root@"+server.Addr+"/mysql", `
 		CREATE DATABASE shop; USE shop; CREATE USER shop IDENTIFIED BY 'secret'; GRANT ALL ON shop.* TO shop;
 		CREATE TABLE invoices (id serial PRIMARY KEY, order_id text, amount decimal(10, 2));`+inbox))
