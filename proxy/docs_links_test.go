@@ -84,6 +84,22 @@ func TestPrintedLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
+// Released programs, alert rules and charts still name these addresses after the source has dropped them.
+// Add those of each release to the list, and remove none.
+func TestReleasedAddressesLeadSomewhere(t *testing.T) {
+	const list = "proxy/testdata/released-addresses.txt"
+
+	addresses := strings.Fields(doctest.Read(t, list))
+	if len(addresses) == 0 {
+		t.Fatalf("%s is empty", list)
+	}
+
+	for _, address := range addresses {
+		page, anchor, _ := strings.Cut(address, "#")
+		wantTarget(t, "a release", "docs/"+page, anchor)
+	}
+}
+
 // wantTarget checks that a link leads to a file, and to its heading unless anchor is "".
 func wantTarget(t *testing.T, source, target, anchor string) {
 	t.Helper()
