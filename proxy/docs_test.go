@@ -40,7 +40,7 @@ func TestPagesListClosedSets(t *testing.T) {
 		{"docs/5-reference/metrics.md", "### Duplicate kinds", texts(pipeline.Duplicates())},
 		{"docs/5-reference/metrics.md", "## Reasons", texts(broker.EndReasons())},
 		{"docs/2-adopt/replies.md", "## Results", texts(reply.Results())},
-		{"docs/3-run/pausing.md", "## Pausing one replica", texts(status.PauseReasons())},
+		{"docs/3-run/operations.md", "### Pausing one replica", texts(status.PauseReasons())},
 	} {
 		t.Run(c.heading, func(t *testing.T) {
 			got := slices.Sorted(maps.Keys(quotedRows(t, c.page, c.heading)))
