@@ -186,7 +186,7 @@ func testKiller(t *testing.T, p proxied, h *host) {
 	s.settled(map[string]fate{killer.id: {requests: 4, reason: "unknown-outcome", statuses: []string{p.crash}}})
 }
 
-// testDeploy follows the recipe of docs/3-run/hosts.md under load, with the test's own php-fpm in place of the unit.
+// testDeploy follows the steps of docs/3-run/operations.md under load, with the test's own php-fpm in place of the unit.
 func testDeploy(t *testing.T, p proxied, h *host) {
 	s := newProxiedTest(t, p, h, time.Hour)
 	s.publish(s.batch("running", 100, amqp.Table{"sleep": "100"})...)
