@@ -239,13 +239,17 @@ func TestTheStartLogSaysWhetherAnOutageCanBeSeen(t *testing.T) {
 }
 
 func TestAProbeWithoutAnAnswerMeansDownAndDelaysNoStop(t *testing.T) {
+	awaitOutage := func(r *world.Replica) {
+		_ = r.Queues[0].ServiceGate().WaitOutage(context.Background(), 0) //nolint:errcheck // only the time that it takes counts
+	}
+
 	for name, c := range map[string]struct {
 		stop func(*world.Replica)
 		took string
 	}{
 		"SIGTERM": {func(r *world.Replica) { r.Stop() }, "0s"},
 		"drain":   {func(r *world.Replica) { r.Admin("POST /drain") }, "0s"},
-		"none":    {func(r *world.Replica) { _ = r.Queues[0].ServiceGate().WaitOutage(context.Background(), 0) }, "9s"},
+		"none":    {awaitOutage, "9s"},
 	} {
 		runBehind(t, name, likeNginx, withQuickRetries(), func(w *world.World, f *front) {
 			r := startProven(w)

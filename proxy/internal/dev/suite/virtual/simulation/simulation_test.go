@@ -99,7 +99,8 @@ func runSchedule(t *testing.T, s *schedule, loud bool) bool {
 		return true
 	}
 	test, _, _ := strings.Cut(t.Name(), "/")
-	t.Errorf("schedule %d broke:\n  %s\nreplay it with: .ci/go-env go test ./proxy/internal/dev/suite/virtual/simulation -run %s -simulation.seed=%d",
+	t.Errorf("schedule %d broke:\n  %s\nreplay it with: "+
+		".ci/go-env go test ./proxy/internal/dev/suite/virtual/simulation -run %s -simulation.seed=%d",
 		seed, strings.Join(result.problems, "\n  "), test, seed)
 	if loud {
 		t.Logf("settings: %s\n%s", strings.Join(s.environ, " "), strings.Join(result.story, "\n"))
