@@ -12,7 +12,8 @@ func loginFails(s *Snapshot) *Notice {
 		What:      "the login to the service fails",
 		Meanwhile: "Messages wait in the queue, and no attempt is used up. Refused logins are spaced out, so that the account is not locked.",
 		Advice: "Correct what the error names. A changed FORWARD_LOGIN_PASSWORD_FILE is tried within seconds, " +
-			"or a minute under FORWARD_RATE, and other settings need a restart. After a repair in the service, `rabbitonce retry-now QUEUE` logs in at once.",
+			"or a minute under FORWARD_RATE, and other settings need a restart. " +
+			"After a repair in the service, `rabbitonce retry-now QUEUE` logs in at once.",
 	}))
 }
 
