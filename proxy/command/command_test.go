@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,27 +45,45 @@ func TestEveryCommand(t *testing.T) {
 	}
 }
 
-// TestCommandsPageHasEveryCommand, and each of its options in a row for that command or for all.
 func TestCommandsPageHasEveryCommand(t *testing.T) {
 	commands, _, _ := strings.Cut(doctest.Read(t, "docs/5-reference/commands.md"), "\n## ")
-	options := doctest.Section(t, "docs/5-reference/commands.md", "## Options")
 	for _, c := range Commands() {
 		if !strings.Contains(commands, "\n| `"+c.Name) {
 			t.Errorf("docs/5-reference/commands.md does not list %s", c.Name)
 		}
-		flags, _ := c.declareFlags(new(invocation))
-		flags.VisitAll(func(f *flag.Flag) {
-			row := regexp.MustCompile("(?m)^[|] (all|[^|]*`" + c.Name + "`)[^|]*[|][^|]*`--" + f.Name + "[ `]")
-			if !row.MatchString(options) {
-				t.Errorf("docs/5-reference/commands.md does not list %s --%s", c.Name, f.Name)
-			}
-		})
 	}
 }
 
-// The page has an action's options in a row for it, or for its command.
+// The manual sends its readers to the help for a command's options.
+func TestHelpExplainsEveryOption(t *testing.T) {
+	for _, c := range slices.Concat(Commands(), deadLettersCommand().actions) {
+		_, help := outputOf(t, nil, append([]string{"help"}, strings.Fields(c.Name)...)...)
+		help = strings.Join(strings.Fields(help), " ")
+
+		for _, option := range c.options() {
+			_, meaning := flag.UnquoteUsage(option)
+			row := regexp.MustCompile("--" + option.Name + `( \S+){0,2} ` + regexp.QuoteMeta(meaning))
+			if meaning == "" || !row.MatchString(help) {
+				t.Errorf("the help of %s does not explain --%s", c.Name, option.Name)
+			}
+		}
+	}
+}
+
+// These are the options that all actions on a selection share.
+func TestCommandsPageHasEverySelectingOption(t *testing.T) {
+	section := doctest.Section(t, "docs/5-reference/commands.md", "## Options")
+	actions := deadLettersCommand().actions
+	groups := actions[slices.IndexFunc(actions, func(a Command) bool { return a.Name == "dead-letters groups" })]
+
+	for _, option := range groups.options() {
+		if !regexp.MustCompile("`--" + option.Name + "[ `]").MatchString(section) {
+			t.Errorf("docs/5-reference/commands.md does not list --%s", option.Name)
+		}
+	}
+}
+
 func TestEveryAction(t *testing.T) {
-	options := doctest.Section(t, "docs/5-reference/commands.md", "## Options")
 	for _, a := range deadLettersCommand().actions {
 		words := strings.Fields(a.Name)
 		for _, args := range [][]string{{"help", words[0], words[1]}, {words[0], "--json", words[1], "--help"}} {
@@ -73,11 +92,5 @@ func TestEveryAction(t *testing.T) {
 			must.Contain(t, out.String(), "usage: rabbitonce "+a.Name+" QUEUE", "Exit code")
 		}
 		must.Contain(t, doctest.Read(t, "docs/3-run/dead-letters.md"), "`"+words[1]+"`")
-		flags, _ := a.declareFlags(new(invocation))
-		flags.VisitAll(func(f *flag.Flag) {
-			if !regexp.MustCompile("(?m)^[|] (all|[^|]*`dead-letters( " + words[1] + ")?`)[^|]*[|][^|]*`--" + f.Name + "[ `]").MatchString(options) {
-				t.Errorf("docs/5-reference/commands.md does not list %s --%s", a.Name, f.Name)
-			}
-		})
 	}
 }

@@ -10,4 +10,7 @@
 // Only the end record completes an answer. Hanging up earlier would end the script at its next output.
 // The library gofast is not used, because it ends an answer in the same way for the end record and for a broken
 // connection.
+//
+// With cgi.fix_pathinfo=0, php-fpm itself answers a route that equals its ping.path or pm.status_path, unless that is
+// the usual /ping or /status. So a service's routes must differ from those.
 package fastcgi

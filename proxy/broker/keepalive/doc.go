@@ -5,4 +5,7 @@
 //
 // A keepalive consumer can delay one message by 5 seconds. Without the configure permission, a classic queue is assumed
 // to be auto-delete.
+//
+// An ordered auto-delete queue needs a single active consumer and the configure permission. Otherwise a closed channel
+// or a consumer timeout can delete the queue, and a long pause can change the order.
 package keepalive

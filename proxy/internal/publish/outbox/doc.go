@@ -22,4 +22,8 @@
 //
 // The goroutine of [Relay.Run] owns the connection and all rows, except that each row in flight has a goroutine that
 // waits for its confirm. Run waits for them.
+//
+// If a topic permission refuses a row, the rows sent with it can arrive twice. So can those of a row over
+// max_message_size, if that limit is below 64 KiB or was just lowered. If a topic permission refuses thousands of
+// different routing keys, their retries slow the outbox down, until the permission is granted or the rows are deleted.
 package outbox

@@ -12,4 +12,9 @@
 // is unknown, so beside one, any fall of the count is movement.
 //
 // Nothing here changes what happens to a message.
+//
+// Besides every 30 seconds, a replica counts once after its start, after a queue's first dead letter, and after its
+// first retry in five minutes. It counts for the status page and the command inspect too, and before each dead letter
+// if the dead-letter queue has a length limit. Counts that are less than three seconds apart share one connection,
+// which is replaced after 30 seconds.
 package backlog

@@ -14,4 +14,9 @@
 // shown one as recent, because a deletion and a lagging index otherwise look alike.
 //
 // Each request waits for FORWARD_RATE and for the pause after a 429: see pacing.go.
+//
+// Under a rate, the requests of a search can be seconds apart, so a short outage could go unnoticed between them. The
+// message is therefore searched for twice, and only two answers that agree count. Background tests use about a tenth of
+// the rate at most, and give way to messages. TestSearchesUnderARateKeepGoodMessagesWaitingBriefly bounds how long
+// other messages wait.
 package search

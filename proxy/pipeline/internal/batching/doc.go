@@ -19,4 +19,7 @@
 // half of FORWARD_TIMEOUT (size.go).
 //
 // Each batch has one goroutine, which ends when its messages have their results.
+//
+// A message that waits 10 minutes for its turn goes to the end of its queue, except with ORDERING. A lower PREFETCH
+// prevents that.
 package batching

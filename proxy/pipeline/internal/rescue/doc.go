@@ -9,4 +9,11 @@
 //
 // Most backups are of work that gets done, and redriving one can repeat it. So under a TTL of an hour or more, a
 // warning replaces them. A requeued message keeps its backup, because it keeps its age and can expire at once.
+//
+// Under a queue's TTL, an interrupted message goes through a wait queue, which resets that TTL. It also gets a backup
+// if the TTL is below both an hour and RETRY_MAX_AGE. There is no backup in reject mode, or if the management API shows
+// that the queue's dead-letter exchange would keep the message.
+//
+// A shutdown keeps trying to publish the kept copies for SHUTDOWN_GRACE. A copy whose original has become a dead letter
+// is not sent, but that dead letter can appear twice.
 package rescue
