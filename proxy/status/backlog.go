@@ -1,6 +1,8 @@
 package status
 
 import (
+	"time"
+
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/base/format"
 	"rabbitonce/proxy/internal/base/remedy"
@@ -8,13 +10,16 @@ import (
 
 // The conditions in this file concern the queue as a whole. Package backlog finds them.
 
+// resumeGrace is how long package backlog may need to see that a queue moves again, if the first request is slow.
+const resumeGrace = 2 * time.Minute
+
 // notMoving returns a notice if ready messages have long stood still, unless this replica is stopped for a known cause.
 func notMoving(s *Snapshot) *Notice {
 	if !s.Backlog.NotMoving {
 		return nil
 	}
 
-	if s.isHeld() || !s.Consumer.Up {
+	if s.isHeld() || !s.Consumer.Up || s.hasJustResumed() {
 		return nil
 	}
 
@@ -29,6 +34,13 @@ func notMoving(s *Snapshot) *Notice {
 		notice.Severity = SeverityWarning // leaves the headline to the cause
 	}
 	return notice
+}
+
+// hasJustResumed reports whether a standstill may be that of an outage which has ended. The brake restarts the consumer
+// without any outage.
+func (s *Snapshot) hasJustResumed() bool {
+	consumerIsNew := s.Brake == nil && time.Since(s.Consumer.Since) < resumeGrace
+	return consumerIsNew || time.Since(s.Service.Since) < resumeGrace
 }
 
 // fallingBehind returns a notice if a large backlog moves, but does not shrink.

@@ -265,3 +265,20 @@ func TestCheckMentionsAQueueWithoutBindings(t *testing.T) {
 		w.Want("mentioned with a binding", strings.Contains(w.Command("check").Stdout, "bindings of orders"), false)
 	})
 }
+
+func TestTheEndOfALongOutageIsNoStandstill(t *testing.T) {
+	for name, reply := range map[string]world.Reply{"a prompt answer": {}, "a slow answer": {Delay: 25 * time.Second}} {
+		world.RunCase(t, name, world.Options{}, func(_ *testing.T, w *world.World) {
+			w.Handle(world.Always(reply))
+			w.HandleGet(world.Always(world.Reply{Status: http.StatusServiceUnavailable}))
+			w.Start("first", "FORWARD_HEALTH_PATH=/me", "FORWARD_CONCURRENCY=1", "PREFETCH=1")
+			w.Publish("a", "b", "c")
+			time.Sleep(11*time.Minute + 10*time.Second)
+
+			w.HandleGet(nil)
+			time.Sleep(5 * time.Minute)
+			w.WantLogged(0, queueNotMoving)
+			w.WantFinished()
+		})
+	}
+}
