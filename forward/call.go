@@ -90,7 +90,11 @@ func (c *Client) beginCall(ctx context.Context, source headerSource) (context.Co
 // obeyRateLimit pauses the calls if a rate limit asks for that. Retry-After counts for no other answer, because
 // maintenance pages name times that are far too long.
 func (c *Client) obeyRateLimit(status int, header http.Header) {
-	if isRateLimited(proxies.Answer{Status: status, Header: header}) {
+	if !c.isPlain() && isRateLimited(proxies.Answer{Status: status, Header: header}) {
 		c.turns.Pause(min(ParseRetryAfter(header, time.Now()), maxCallPause))
 	}
 }
+
+// isPlain reports whether the queue has no rate, login or lookup. Its service is then likely a handler with no quota to
+// spare and no session to lose, so messages should wait for its health path as little as possible.
+func (c *Client) isPlain() bool { return c.config.Rate == 0 && c.sessions == nil && c.lookup == nil }

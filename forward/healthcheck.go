@@ -140,9 +140,14 @@ func (c *Client) sendHealth(ctx context.Context, source headerSource) healthAnsw
 		return healthAnswer{headers: headers, err: err}
 	}
 
+	began := time.Now()
 	answer := c.sendHealthRequest(request)
 	answer.headers = headers
 	answer.number = number
+
+	if answer.err == nil && time.Since(began) >= slowHealth {
+		c.healthWasSlow.Store(true)
+	}
 	if !answer.passed {
 		c.obeyRateLimit(answer.Status, answer.Header)
 	}

@@ -5,11 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"time"
 )
 
 // A service may answer an ended login with a status that rejects the message, such as 400. So before a rejection counts,
 // the health check is sent with the same headers. Only if that is denied access too, the rejection becomes a failed
 // attempt. Any other failure leaves it alone, because a declined payment must not be sent again.
+
+const (
+	// plainReviewTimeout is how long a hanging health path holds a rejection's worker in a plain queue.
+	plainReviewTimeout = 5 * time.Second
+	// A health path that has once needed slowHealth gets the whole callTimeout, or its denials could be missed.
+	slowHealth = 3 * time.Second
+)
 
 // reviewRejection turns a rejection by status into a failure if the request's login has ended.
 func (p *post) reviewRejection(ctx context.Context, result *Result) {
@@ -22,7 +30,10 @@ func (p *post) reviewRejection(ctx context.Context, result *Result) {
 	if answer.deniesAccess() {
 		result.Outcome = Fail
 	}
-	result.HealthFails = !answer.passed && answer.err == nil && !answer.isRateLimited()
+
+	// The handler has just answered. A server error may still hide an ended session, but a plain queue keeps none.
+	isUnrelated := p.client.isPlain() && answer.Status >= http.StatusInternalServerError
+	result.HealthFails = !answer.passed && answer.err == nil && !answer.isRateLimited() && !isUnrelated
 }
 
 // reviewSuccess lets an error status count as done only if its session then passes the health check. FORWARD_STATUS_DONE
@@ -53,7 +64,7 @@ func (p *post) checkHealthAfterAnswer(ctx context.Context) healthAnswer {
 // shareHealthCheck waits for the health check with these headers that is running or awaits its turn, or else sends one.
 func (c *Client) shareHealthCheck(ctx context.Context, headers *queueHeaders) healthAnswer {
 	shared := c.reviews.DoChan(fmt.Sprintf("%p", headers), func() (any, error) {
-		return c.checkHealthWith(ctx, fixed(headers)), nil
+		return c.sendReview(ctx, headers), nil
 	})
 
 	select {
@@ -62,4 +73,14 @@ func (c *Client) shareHealthCheck(ctx context.Context, headers *queueHeaders) he
 	case <-ctx.Done():
 		return healthAnswer{err: context.Cause(ctx)}
 	}
+}
+
+func (c *Client) sendReview(ctx context.Context, headers *queueHeaders) healthAnswer {
+	if c.isPlain() && !c.healthWasSlow.Load() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, plainReviewTimeout)
+		defer cancel()
+	}
+
+	return c.checkHealthWith(ctx, fixed(headers))
 }

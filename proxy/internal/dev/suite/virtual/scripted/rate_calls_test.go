@@ -178,7 +178,7 @@ func TestTheRetryAfterOfAHealthCheckIsObeyedForAMinuteAtMost(t *testing.T) {
 	} {
 		runPlainShop(t, name, withFixedToken, func(t *testing.T, w *world.World, app *shop) {
 			app.set(answering("/me", c.reply))
-			app.start()
+			app.start("FORWARD_RATE=10")
 			app.publishEach(190*time.Second, "a")
 
 			checks := w.Gets()

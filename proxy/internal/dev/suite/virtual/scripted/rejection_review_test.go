@@ -90,7 +90,7 @@ func TestConcurrentRejectionsShareTheirHealthChecks(t *testing.T) {
 			w.Handle(world.Always(world.Reply{Status: 422, Delay: 50 * time.Millisecond}))
 			w.HandleGet(world.Always(c.health))
 			w.Publish(world.IDs("declined", 8)...)
-			time.Sleep(12100 * time.Millisecond) // a health check's time limit, and two seconds for the new dead-letter queue
+			time.Sleep(7100 * time.Millisecond) // a health check's time limit, and two seconds for the new dead-letter queue
 
 			w.Want("health checks", len(w.Gets())-before, c.checks)
 			w.WantQueue(world.DeadLetterQueue, 8, 0)
