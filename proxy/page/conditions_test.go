@@ -156,7 +156,7 @@ func conditionCases() map[string]conditionCase {
 		"first checks under a rate": {
 			func(s snapshot) { s.Service = downWith("waiting", pace.WhyStarting) },
 			"service", "",
-			[]string{"", "wait for FORWARD_RATE"},
+			[]string{"The queue is starting", "wait for FORWARD_RATE or for an answer"},
 		},
 		"dead-letter queue down": {
 			func(s snapshot) { s.QueuesDown = map[string]string{"orders.dead": "no leader"} },

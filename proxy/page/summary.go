@@ -23,7 +23,7 @@ func (v *view) headline() (status.Severity, string) {
 		return status.SeverityOK, "The service can publish"
 	case v.hasQueueProblem():
 		return v.queueProblemHeadline()
-	case v.mayMissDeadLetters():
+	case v.mayMissDeadLetters(), slices.ContainsFunc(v.queues, queueView.isStarting):
 		return status.SeverityInfo, v.queueStatesText()
 	default:
 		return status.SeverityOK, v.queueStatesText()
@@ -94,6 +94,10 @@ func (v *view) subheading() string {
 // There must be at least one queue.
 func (v *view) queueStatesText() string {
 	worstState := v.queues[0].stateText() // sorted worst first
+	if !v.hasQueueProblem() && slices.ContainsFunc(v.queues, queueView.isStarting) {
+		worstState = starting
+	}
+
 	affected := countFunc(v.queues, func(q queueView) bool { return q.stateText() == worstState })
 	total := len(v.queues)
 

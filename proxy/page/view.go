@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/internal/base/format"
+	"rabbitonce/proxy/internal/request/pace"
 	"rabbitonce/proxy/status"
 )
 
@@ -14,6 +15,9 @@ const (
 	maxNoticeQueues   = 8 // names listed in one notice
 	maxNoticeErrors   = 3 // different errors shown in one notice
 )
+
+// starting is the state of a queue whose first checks of the service have not finished.
+const starting = "starting"
 
 // view is the status of a process, grouped and sorted for the page.
 type view struct {
@@ -48,8 +52,15 @@ type queueView struct {
 	errors   []string // without those that a notice already attributes to the queue
 }
 
-// stateText returns "consumed", "slowed down" or "stopped".
-func (q queueView) stateText() string { return severities[q.severity].state }
+// stateText returns "starting", "consumed", "slowed down" or "stopped".
+func (q queueView) stateText() string {
+	if q.severity == status.SeverityInfo && q.isStarting() {
+		return starting
+	}
+	return severities[q.severity].state
+}
+
+func (q queueView) isStarting() bool { return q.Service.Why == pace.WhyStarting }
 
 // newView groups the notices of all queues, adds up their counters, and sorts notices and queues worst first.
 func newView(process status.Status, queues []status.Snapshot, now time.Time) *view {

@@ -170,6 +170,11 @@ func onlyRetries(s *Snapshot) *Notice {
 		return nil
 	}
 
+	// A new consumer knows nothing of the last minute, and first gets the messages that its predecessor left waiting.
+	if time.Since(s.Consumer.Since) < time.Minute && s.hasOnlyInheritedWaits() {
+		return nil
+	}
+
 	notice := &Notice{
 		What:      "no message succeeded in the last minute, and messages wait for their next attempt",
 		Meanwhile: "Each message is retried with growing pauses.",
@@ -181,6 +186,13 @@ func onlyRetries(s *Snapshot) *Notice {
 		notice.Cause = s.Failures[i].Failure.Cause()
 	}
 	return notice
+}
+
+// hasOnlyInheritedWaits reports whether every message that will be retried was already waiting when it was delivered.
+func (s *Snapshot) hasOnlyInheritedWaits() bool {
+	return !slices.ContainsFunc(s.Failures, func(f RecentFailure) bool {
+		return f.Next != nil && f.Failure.Kind != failure.Busy && f.Failure.Kind != failure.NotDue
+	})
 }
 
 // scheduledRetries counts the messages that wait for the time that the service has asked for.
