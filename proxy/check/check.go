@@ -20,7 +20,7 @@ import (
 
 // Options are the flags of the command.
 type Options struct {
-	Timeout time.Duration // for all checks together
+	Timeout time.Duration // for all checks together; those of a service also get the time for their turns of FORWARD_RATE
 	Rate    float64       // messages per second, for the memory forecast; 0 if unknown
 
 	// EnvFileErr is why the packaged settings could not be read, or nil.
@@ -52,8 +52,8 @@ func (o *Options) SetDryRequest(body string) (err error) {
 // Run runs all checks and always returns a full report. The error is a UsageError if the configuration is invalid,
 // and another error if any other check failed.
 func Run(ctx context.Context, environ []string, version string, options Options) (Report, error) {
-	errTimeout := fmt.Errorf("timed out after %v (--timeout)", options.Timeout)
-	ctx, cancel := context.WithTimeoutCause(ctx, options.Timeout, errTimeout)
+	unlimited := ctx
+	ctx, cancel := withTimeout(ctx, options.Timeout)
 	defer cancel()
 
 	cfg, problems := options.Host.Parse(environ)
@@ -74,7 +74,12 @@ func Run(ctx context.Context, environ []string, version string, options Options)
 		func() []finding { return checkOutbox(ctx, cfg.Publish.Outbox) },
 	}
 	for _, queue := range cfg.Queues {
-		checks = append(checks, func() []finding { return checkService(ctx, queue, options) })
+		checks = append(checks, func() []finding {
+			ctx, cancel := withTimeout(unlimited, options.Timeout+timeForTurns(queue.Forward.Rate))
+			defer cancel()
+
+			return checkService(ctx, queue, options)
+		})
 		checks = append(checks, func() []finding { return checkTable(ctx, tables, queue) })
 	}
 	checks = append(checks, func() []finding { return checkConcurrency(cfg.Queues) })
@@ -90,6 +95,17 @@ func Run(ctx context.Context, environ []string, version string, options Options)
 		return report, errors.New("check: at least one check failed")
 	}
 	return report, nil
+}
+
+func withTimeout(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	errTimeout := fmt.Errorf("timed out after %v (--timeout)", limit.Round(time.Millisecond))
+	return context.WithTimeoutCause(ctx, limit, errTimeout)
+}
+
+// isTimedOut does not ask ctx.Err, because a socket can time out before ctx does.
+func isTimedOut(ctx context.Context) bool {
+	deadline, hasDeadline := ctx.Deadline()
+	return hasDeadline && !time.Now().Before(deadline)
 }
 
 // checkFunc runs one check that is independent of the others.

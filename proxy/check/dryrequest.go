@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
-	"time"
 
 	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
@@ -19,31 +18,38 @@ import (
 	"rabbitonce/proxy/internal/base/random"
 	"rabbitonce/proxy/internal/request/batchcodec"
 	"rabbitonce/proxy/internal/request/hint"
+	"rabbitonce/proxy/internal/request/pace"
 	"rabbitonce/proxy/internal/request/search"
 )
 
 // checkDryRequest sends body as a test message (--dry-request). If the queue has a search, it must find the work.
 func checkDryRequest(
-	ctx context.Context, subject findingSubject, client *forward.Client, queue *config.Queue, body []byte, spaced *spacing,
+	ctx context.Context, subject findingSubject, client *forward.Client, queue *config.Queue, body []byte, pacer *pace.Pacer,
 ) []finding {
 	request := newDryRequest(queue, body)
 
 	if queue.Forward.Searches() {
-		proof := drySearch{subject: subject, client: client, queue: queue, search: search.New(client, queue), spacing: spaced}
-		return blameTimeout(ctx, subject, proof.run(ctx, request))
+		proof := drySearch{subject: subject, client: client, queue: queue, search: search.New(client, queue), pacer: pacer}
+		return proof.run(ctx, request)
+	}
+
+	if !awaitDryTurn(ctx, client, pacer) {
+		return []finding{noTimeToSend(subject)}
 	}
 
 	verdict, _ := sendDryRequest(ctx, subject, client, queue, request)
 	return blameTimeout(ctx, subject, []finding{verdict})
 }
 
+func noTimeToSend(subject findingSubject) finding {
+	return subject.fail("the dry request was not sent, because the checks before it used up --timeout",
+		"repeat the check with a longer limit, such as --timeout 2m")
+}
+
 // blameTimeout replaces the last finding if --timeout has cut its step off. Such a failure says nothing about the service.
 func blameTimeout(ctx context.Context, subject findingSubject, findings []finding) []finding {
-	deadline, hasDeadline := ctx.Deadline()
-	timedOut := hasDeadline && !time.Now().Before(deadline) // a socket can time out before ctx does
-
 	last := &findings[len(findings)-1]
-	if timedOut && last.Level == levelFail {
+	if isTimedOut(ctx) && last.Level == levelFail {
 		*last = subject.fail("the test with the dry request was cut off by --timeout, which all checks share",
 			"look in the service, because the work may be done. Then repeat the check with a longer --timeout")
 	}
@@ -207,13 +213,13 @@ func dryRemedy(target string, result forward.Result, generalAdvice string) strin
 	case hasSpecificHint(result):
 		return hint.Setup{Target: target}.For(result)
 	case failedItself && result.Outcome == forward.Unknown:
-		return "read in the service's log why it fails"
+		return orRateLimit("read in the service's log why it fails", result.Status)
 	case result.Status == http.StatusBadRequest:
-		return generalAdvice + ". " + forward.HostHint
+		return generalAdvice + ". If the answer asks for a header, add it to FORWARD_HEADERS. " + forward.HostHint
 	case result.Status == http.StatusUnprocessableEntity:
 		return generalAdvice + ". In Rails, 422 may come from CSRF protection: send its token, or exempt the route from it"
 	}
-	return generalAdvice
+	return orRateLimit(generalAdvice, result.Status)
 }
 
 // hasSpecificHint reports whether package hint names a particular cause for result, rather than general advice.

@@ -11,6 +11,7 @@ import (
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/request/hint"
+	"rabbitonce/proxy/internal/request/pace"
 	"rabbitonce/proxy/internal/request/search"
 )
 
@@ -32,7 +33,7 @@ type drySearch struct {
 	client  *forward.Client
 	queue   *config.Queue
 	search  *search.Search
-	spacing *spacing
+	pacer   *pace.Pacer
 }
 
 // run sends the dry request, and searches for its work before and after.
@@ -43,22 +44,29 @@ func (d drySearch) run(ctx context.Context, request *forward.Request) []finding 
 	}
 
 	foundBefore, err := d.search.Finds(ctx, terms)
-	if err != nil {
+	switch {
+	case isTimedOut(ctx):
+		return []finding{noTimeToSend(d.subject)}
+	case err != nil:
 		return []finding{d.failure(err)}
-	}
-	if foundBefore {
+	case foundBefore:
 		return []finding{d.subject.fail("the search finds the sample before it is sent", "give the sample an ID that the service has not seen")}
 	}
 
-	if err := d.spacing.awaitPair(ctx); err != nil {
-		return []finding{d.failure(err)}
+	d.pacer.Await(ctx) // this turn stays unused: see findsAtOnce
+	if !awaitDryTurn(ctx, d.client, d.pacer) {
+		return []finding{noTimeToSend(d.subject)}
 	}
+	return blameTimeout(ctx, d.subject, d.sendAndFind(ctx, request, terms))
+}
+
+func (d drySearch) sendAndFind(ctx context.Context, request *forward.Request, terms search.Terms) []finding {
 	verdict, result := sendDryRequest(ctx, d.subject, d.client, d.queue, request)
 	if result.Status == 0 {
 		return []finding{verdict}
 	}
 
-	lag, err := d.awaitWork(ctx, terms, d.search.FindsNow)
+	lag, err := d.awaitWork(ctx, terms, d.findsAtOnce)
 	_, beganLate := errors.AsType[search.Postponed](err)
 	if beganLate {
 		lag, err = d.awaitWork(ctx, terms, d.search.Finds)
@@ -78,6 +86,18 @@ func (d drySearch) run(ctx context.Context, request *forward.Request) []finding 
 		verdict = d.subject.fail(verdict.Message+", although the search finds its work", failedItemRemedy+remedy)
 	}
 	return []finding{verdict, d.judgeFoundWork(ctx, terms, lag, beganLate)}
+}
+
+// findsAtOnce searches right after the dry request, because a wait would hide a lagging index. In return, a turn stays
+// unused on either side of the two. A limit without a burst refuses this search, with any status: it is then Postponed.
+func (d drySearch) findsAtOnce(ctx context.Context, terms search.Terms) (bool, error) {
+	found, err := d.search.FindsNow(pace.Hurried(ctx), terms)
+	d.pacer.Await(ctx)
+
+	if err != nil && d.pacer.Interval() > 0 {
+		return false, search.Postponed{}
+	}
+	return found, err
 }
 
 // awaitWork returns how late the work appears, or search.ErrBlind. The lag is 0 if the first search finds the work,
@@ -150,4 +170,4 @@ func (d drySearch) uncountedRemedy(result forward.Result) string {
 	return fmt.Sprintf("add %d to FORWARD_STATUS_UNKNOWN, and read in the service's log why it fails after its work", result.Status)
 }
 
-func (d drySearch) failure(err error) finding { return d.subject.fail(err.Error(), search.Remedy(err)) }
+func (d drySearch) failure(err error) finding { return d.subject.fail(err.Error(), searchRemedy(err)) }

@@ -21,6 +21,9 @@ func sendOutageProbe(ctx context.Context, probe *proxyprobe.Probe) proxyprobe.Re
 // proxy. A service that seems down is only a warning, because the proxy may route the probe differently from messages.
 func judgeOutageProbe(subject findingSubject, probe *proxyprobe.Probe, result proxyprobe.Result) []finding {
 	switch {
+	case result.State == proxyprobe.Down && probe.UsesHealthPath():
+		return []finding{subject.warn("the health check has passed, but failed when it was repeated ("+result.Text+")",
+			"read the log of the service and of its proxy. "+rateLimitRemedy)}
 	case result.State == proxyprobe.Down:
 		return []finding{subject.warn("the probe finds the service down ("+result.Text+")", proxyprobe.DownRemedy)}
 	case result.Proxy == "":

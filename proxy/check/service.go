@@ -27,12 +27,13 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 		cfg.HeadersFile = "" // reading the file again would drop that header
 	}
 
-	spaced := spaceRequests(ctx, cfg)
 	client, err := forward.New(*cfg, queue.Name)
 	if err != nil {
 		return []finding{subject.info(invalidConfig)}
 	}
 	defer client.Close()
+
+	pacer := keepRate(client, cfg.Rate)
 
 	ready := checkReady(ctx, subject, client, cfg)
 	findings := append(warnOfRefreshToken(subject, cfg.Login), ready)
@@ -74,7 +75,7 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 		findings = append(findings, checkHealthNeedsLogin(ctx, subject, client, cfg)...)
 		findings = append(findings, checkBody(ctx, subject, &queue, options.dryBody)...)
 		findings = append(findings, checkSampleIsMissing(ctx, subject, client, &queue, options.dryBody)...)
-		findings = append(findings, checkDryRequest(ctx, subject, client, &queue, options.dryBody, spaced)...)
+		findings = append(findings, checkDryRequest(ctx, subject, client, &queue, options.dryBody, pacer)...)
 	}
 	return findings
 }
@@ -118,9 +119,9 @@ func checkSearch(ctx context.Context, subject findingSubject, serviceSearch *sea
 
 	switch {
 	case errors.Is(err, search.ErrEchoes):
-		return subject.fail(err.Error(), search.Remedy(err))
+		return subject.fail(err.Error(), searchRemedy(err))
 	case err != nil:
-		return subject.warn(err.Error(), search.Remedy(err))
+		return subject.warn(err.Error(), searchRemedy(err))
 	}
 	return subject.ok("the search does not find a made-up message (--dry-request tests that it finds real work)")
 }

@@ -70,8 +70,7 @@ func adviseTiming(subject findingSubject, server dedup.Server, tripsPerClaim int
 // storeFailure reports a failed call to the store. It blames --timeout instead of err if that time is over. A socket
 // can notice the deadline of ctx just before ctx itself does, and would report it in other words.
 func storeFailure(ctx context.Context, err error) finding {
-	deadline, hasDeadline := ctx.Deadline()
-	if !hasDeadline || time.Now().Before(deadline) {
+	if !isTimedOut(ctx) {
 		return storeSubject.failWith(err)
 	}
 

@@ -31,7 +31,7 @@ type certificateError interface {
 // unreadyRemedy returns the advice for a service whose readiness probe has failed with err.
 func unreadyRemedy(err error) string {
 	if answered, ok := errors.AsType[healthStatusError](err); ok {
-		return healthStatusRemedy(answered.HealthStatus())
+		return orRateLimit(healthStatusRemedy(answered.HealthStatus()), answered.HealthStatus())
 	}
 	if refused, ok := errors.AsType[certificateError](err); ok {
 		return refused.CertificateAdvice()

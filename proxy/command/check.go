@@ -21,7 +21,8 @@ func checkCommand() Command {
 changes nothing except a temporary key in the store.
 
 The service gets GET requests. Without FORWARD_HEALTH_PATH, it also gets PROBE /rabbitonce-no-such-path, which runs a
-handler that ignores both method and path. Only --dry-request sends a POST.
+handler that ignores both method and path. Only --dry-request sends a POST. Requests keep FORWARD_RATE, so check counts as
+one more replica against the service's rate limit.
 
 With --dry-request, the service may do real work, so use staging. The report shows the answer and the settings to
 change. With FORWARD_LOOKUP_TEXT, the search must find that work.
@@ -30,7 +31,8 @@ All checks run, even after a failure. Levels: ok, info, warn (works, but is risk
 Exit code 0 if nothing failed; 1 if a check failed; 2 if the configuration is invalid.`,
 		setup: func(flags *flag.FlagSet) action {
 			var options check.Options
-			flags.DurationVar(&options.Timeout, "timeout", defaultCheckTimeout, "time limit for all checks")
+			flags.DurationVar(&options.Timeout, "timeout", defaultCheckTimeout,
+				"time limit for all checks, plus their turns of FORWARD_RATE")
 			flags.Float64Var(&options.Rate, "rate", 0,
 				"`N` messages per second over all queues, to forecast the store's size")
 			flags.Func("dry-request",

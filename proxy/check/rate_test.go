@@ -58,7 +58,7 @@ func TestTheDryRequestProvesASearchUnderARateLimit(t *testing.T) {
 				queue := configtest.Load(t, configtest.Env(strings.Fields(settings+c.rate)...)).Queues[0]
 				queue.Forward.Dial = dialHandler(limited(c.app.routes(), c.burst, time.Duration(c.burst)*time.Second/2))
 
-				ctx, cancel := context.WithTimeout(t.Context(), defaultTimeout)
+				ctx, cancel := context.WithTimeout(t.Context(), defaultTimeout+timeForTurns(queue.Forward.Rate))
 				defer cancel()
 
 				findings := checkService(ctx, queue, Options{dryRequest: true, dryBody: []byte(`{}`)})
