@@ -23,7 +23,7 @@ func TestCheckNamesWhatAProgramDoesDifferentlyFromJq(t *testing.T) {
 	must.Succeed(t, options.SetDryRequest(`{"address":{"street":"a","city":"b"}}`))
 
 	for program, want := range map[string]string{
-		`jq:[.address|join(",")]`:  "order of their keys' names",
+		`jq:[.address|join(",")]`:   "order of their keys' names",
 		`jq-form:{a:[range(1001)]}`: "max_input_vars",
 	} {
 		must.Contain(t, checkAnswering(t, http.StatusNoContent, "", "FORWARD_BODY="+program, options).String(), want)

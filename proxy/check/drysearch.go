@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	searchPatience = 3 * time.Second // tells late work from missing work; both fail the check
+	searchTimeout  = 3 * time.Second // tells late work from missing work; both fail the check
 	searchInterval = 250 * time.Millisecond
 )
 
@@ -107,7 +107,7 @@ func (d drySearch) awaitWork(
 ) (lag time.Duration, err error) {
 	began := time.Now()
 
-	for lag <= searchPatience {
+	for lag <= searchTimeout {
 		found, err := finds(ctx, terms)
 		if found || err != nil {
 			return lag, err

@@ -104,15 +104,15 @@ func (o *Operator) AwaitUnbraked(ctx context.Context) ([]status.Replica, error) 
 	return found.replicas(), nil
 }
 
-// awaitNoLiveRow reads the rows until none of a running replica matches, or for patience. It returns the last reading.
-func (o *Operator) awaitNoLiveRow(ctx context.Context, matches func(row) bool, patience time.Duration) (reading, error) {
+// awaitNoLiveRow reads the rows until none of a running replica matches, or until the timeout. It returns the last reading.
+func (o *Operator) awaitNoLiveRow(ctx context.Context, matches func(row) bool, timeout time.Duration) (reading, error) {
 	began := time.Now()
 	for {
 		found, err := o.registry.readAll(ctx)
 		if err != nil {
 			return reading{}, fmt.Errorf("read the replicas: %w", err)
 		}
-		if !slices.ContainsFunc(found.liveRows(), matches) || time.Since(began) >= patience {
+		if !slices.ContainsFunc(found.liveRows(), matches) || time.Since(began) >= timeout {
 			return found, nil
 		}
 

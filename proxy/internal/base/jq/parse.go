@@ -56,7 +56,7 @@ type Program struct {
 	variables []variable // those that the program uses
 	literals  literals
 	secrets   []string
-	turns     *Turns
+	semaphore *Semaphore
 	now       func() time.Time // the clock for maxTime
 
 	needsZone bool
@@ -93,7 +93,7 @@ func Parse(setting string) (*Program, error) {
 		return nil, err
 	}
 
-	p := &Program{setting: setting, format: formats[prefix], turns: NewTurns(), now: time.Now}
+	p := &Program{setting: setting, format: formats[prefix], semaphore: NewSemaphore(), now: time.Now}
 	p.secrets = secretsOf(query, prefix == xmlPrefix)
 	p.needsZone = calls(query, "localtime", "strflocaltime")
 	p.review(query)

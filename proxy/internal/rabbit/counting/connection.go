@@ -10,8 +10,8 @@ import (
 	"rabbitonce/proxy/internal/base/wait"
 )
 
-// patience is how long the count of one queue may keep the next waiting.
-const patience = 500 * time.Millisecond
+// answerTimeout is how long the count of one queue may keep the next waiting.
+const answerTimeout = 500 * time.Millisecond
 
 // connection asks the broker about one queue at a time. So it normally needs a single channel, and if the broker closes
 // it over a queue, no other queue gets that error.
@@ -61,7 +61,7 @@ func (c *connection) count(ctx context.Context, queues []string, counts broker.Q
 	return unanswered
 }
 
-// ask starts to count a queue, and waits for the answer within patience. It returns nil if ctx or the connection has ended.
+// ask starts to count a queue, and waits for the answer within answerTimeout. It returns nil if ctx or the connection has ended.
 func (c *connection) ask(ctx context.Context, queue string) *question {
 	if err := c.turn.Take(ctx); err != nil {
 		return nil
@@ -80,7 +80,7 @@ func (c *connection) ask(ctx context.Context, queue string) *question {
 
 	select {
 	case <-asked.ended:
-	case <-time.After(patience):
+	case <-time.After(answerTimeout):
 	case <-ctx.Done():
 	}
 	return asked

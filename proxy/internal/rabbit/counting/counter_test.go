@@ -98,7 +98,7 @@ func TestAQueueThatHangsHoldsUpNoOther(t *testing.T) {
 
 		began := time.Now()
 		must.Equal(t, "beside it", broker.QueueCounts{"b": {}}, r.count("b"))
-		must.Equal(t, "wait", patience, time.Since(began))
+		must.Equal(t, "wait", answerTimeout, time.Since(began))
 
 		slow.Wait()
 		r.wantConnections(t, 1, 0)

@@ -56,15 +56,15 @@ func (p *Pacer) StartSearch(ctx context.Context, deadline time.Time, shift time.
 	return p.inFlight.Release, nil
 }
 
-// StartSpare waits until the rate allows a request that no other caller waits for, and counts it. After patience it waits
+// StartSpare waits until the rate allows a request that no other caller waits for, and counts it. After the timeout it waits
 // like a search. shift delays this request and all later ones.
-func (p *Pacer) StartSpare(ctx context.Context, patience, shift time.Duration) error {
+func (p *Pacer) StartSpare(ctx context.Context, timeout, shift time.Duration) error {
 	if p.interval == 0 {
 		return nil
 	}
 
 	began := time.Now()
-	for !p.isIdle() && time.Since(began) < patience {
+	for !p.isIdle() && time.Since(began) < timeout {
 		if err := backoff.Sleep(ctx, max(p.interval/2, sparePoll)); err != nil {
 			return err
 		}

@@ -125,13 +125,13 @@ func (r *refusals) shift(interval time.Duration) time.Duration {
 func (r *Resolver) sendTest(ctx context.Context, request func(context.Context) error) error {
 	pacer := r.opts.Pacer
 
-	var patience time.Duration
+	var timeout time.Duration
 	if r.opts.State.Status().Up {
-		patience = max(minSpareWait, spareIntervals*pacer.Interval())
+		timeout = max(minSpareWait, spareIntervals*pacer.Interval())
 	}
 
 	return r.refusals.outwait(ctx, func(ctx context.Context) error {
-		if err := pacer.StartSpare(ctx, patience, r.refusals.shift(pacer.Interval())); err != nil {
+		if err := pacer.StartSpare(ctx, timeout, r.refusals.shift(pacer.Interval())); err != nil {
 			return err
 		}
 		if r.opts.Idle() {

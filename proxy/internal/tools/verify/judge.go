@@ -52,7 +52,7 @@ func (r *run) recoveryTime() time.Duration {
 	if r.report.has(levelFail) {
 		return r.lateTime()
 	}
-	return r.lateTime() + r.service.patience()
+	return r.lateTime() + r.service.repeatTimeout()
 }
 
 // observe returns a sample's changes, once they show the work of so many messages or no more work is to be expected.
@@ -203,7 +203,7 @@ func (r *run) lacksKeys(changes testdb.Reading, messages int) bool {
 // explainRefusal returns the finding for a message that does not succeed. A new message shows whether any still does.
 func (r *run) explainRefusal(ctx context.Context, m *message, suspect suspicion) error {
 	saw := fmt.Sprintf("%s. After %v, retries still got %s",
-		suspect.saw, r.service.patience(), r.service.describe(m.result))
+		suspect.saw, r.service.repeatTimeout(), r.service.describe(m.result))
 	if m.rejected() {
 		saw = fmt.Sprintf("%s. The answer %d makes the message a dead letter", suspect.saw, m.result.Status)
 	}

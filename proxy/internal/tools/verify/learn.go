@@ -154,7 +154,7 @@ func (r *run) awaitWork(ctx context.Context, previous testdb.Reading) error {
 	answered := time.Now()
 	var changed time.Time
 
-	_, err := poll(ctx, r.service.patience(), func() (bool, error) {
+	_, err := poll(ctx, r.service.repeatTimeout(), func() (bool, error) {
 		now := time.Now()
 		current, err := r.db.Survey(ctx, r.work, nil)
 		if err != nil {

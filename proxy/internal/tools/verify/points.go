@@ -143,7 +143,7 @@ func (r *run) hold(ctx context.Context, s sample, point testdb.Point, fate testd
 
 	// A request can fail before the point, as on a pooled connection that an earlier step has ended.
 	var held bool
-	_, err = poll(ctx, r.service.patience(), func() (_ bool, err error) {
+	_, err = poll(ctx, r.service.repeatTimeout(), func() (_ bool, err error) {
 		h.request = r.service.start(ctx, m)
 		held, err = r.awaitWriter(ctx, s, h)
 		return held || err != nil || m.succeeded() || m.rejected() || m.result.Outcome == forward.Unreachable, err

@@ -120,8 +120,8 @@ func (s *service) sendsWithoutKey() bool {
 	return s.settings.Dedup.Mode == dedup.ModeObserve || s.settings.Dedup.OnMissingID == dedup.MissingForward
 }
 
-// patience returns how long a message is repeated.
-func (s *service) patience() time.Duration { return cmp.Or(s.options.Wait, defaultWait) }
+// repeatTimeout returns how long a message is repeated.
+func (s *service) repeatTimeout() time.Duration { return cmp.Or(s.options.Wait, defaultWait) }
 
 func (s *service) close() {
 	s.first.Close()
@@ -265,7 +265,7 @@ var errServiceDown = errors.New("the service has gone down: see its log. If a da
 
 // deliver repeats a message until it has succeeded or is rejected, or a request fails that began after the wait.
 func (s *service) deliver(ctx context.Context, m *message) error {
-	deadline := time.Now().Add(s.patience())
+	deadline := time.Now().Add(s.repeatTimeout())
 	delay := time.Duration(0)
 	exhausted := false
 

@@ -89,7 +89,7 @@ func (r *run) outlastClaim(ctx context.Context, point testdb.Point) error {
 		return err
 	}
 	retries := r.service.inBackground(func() { _ = r.service.deliver(ctx, duplicate) }) // expectOnce sees the result
-	retries.endsWithin(r.service.patience() + arrivalTime)
+	retries.endsWithin(r.service.repeatTimeout() + arrivalTime)
 
 	if err := r.spring(ctx, h); err != nil {
 		return err
@@ -103,7 +103,7 @@ func (r *run) outlastClaim(ctx context.Context, point testdb.Point) error {
 
 	s.messages[0] = duplicate
 	return r.expectOnce(ctx, s, suspicion{
-		did:   fmt.Sprintf("held a request at %s for up to %v, and kept sending a copy", point, r.service.patience()),
+		did:   fmt.Sprintf("held a request at %s for up to %v, and kept sending a copy", point, r.service.repeatTimeout()),
 		saw:   "the last copy got " + r.service.describe(duplicate.result),
 		lost:  confirmsRunningWork,
 		twice: outlivesClaim,

@@ -13,8 +13,8 @@ const (
 	// checksToBelieve checks in a row, one every brakeCheckInterval, outlast the lag of the list of replicas.
 	checksToBelieve = 5
 
-	// patience is how long ready messages may wait for another program, without their number falling.
-	patience = 20 * time.Second
+	// stallTimeout is how long ready messages may wait for another program, without their number falling.
+	stallTimeout = 20 * time.Second
 	// distrustTime is how long a replica does not yield again to a consumer that has not taken over.
 	distrustTime = 5 * time.Minute
 )
@@ -123,7 +123,7 @@ func (p *peers) judgeYielding(check peerCheck) {
 		p.helpedAt = time.Now()
 	}
 
-	if time.Since(p.helpedAt) >= patience {
+	if time.Since(p.helpedAt) >= stallTimeout {
 		p.programFailedAt = time.Now()
 		p.believe(false)
 	}

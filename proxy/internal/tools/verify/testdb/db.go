@@ -14,8 +14,8 @@ import (
 // ownName is the name of the schema on PostgreSQL, and begins the name of every trigger.
 const ownName = "rabbitonce_verify"
 
-// schemaPatience is how long a change of the schema waits for the service's transactions.
-const schemaPatience = 5 * time.Second
+// schemaTimeout is how long a change of the schema waits for the service's transactions.
+const schemaTimeout = 5 * time.Second
 
 // dialect is what PostgreSQL does differently from MariaDB and MySQL.
 type dialect interface {

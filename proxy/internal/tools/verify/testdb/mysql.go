@@ -49,11 +49,11 @@ func (mysql) expressions() expressions {
 func (m mysql) lockName(l lock) string { return fmt.Sprintf("'%s%d'", m.lockPrefix, l) }
 
 func (m mysql) lockStatements() lockStatements {
-	patience := int(schemaPatience.Seconds())
+	lockSeconds := int(schemaTimeout.Seconds())
 
 	return lockStatements{
 		begin: []string{
-			fmt.Sprintf("SET wait_timeout = %d, lock_wait_timeout = %d", idleSeconds, patience),
+			fmt.Sprintf("SET wait_timeout = %d, lock_wait_timeout = %d", idleSeconds, lockSeconds),
 			fmt.Sprintf("SELECT GET_LOCK(%s, 0)", m.lockName(runLock)),
 		},
 		end: fmt.Sprintf("DO RELEASE_LOCK(%s)", m.lockName(runLock)),
@@ -61,7 +61,7 @@ func (m mysql) lockStatements() lockStatements {
 			if l == commitLock {
 				return []string{"BACKUP STAGE START", "BACKUP STAGE BLOCK_COMMIT"}
 			}
-			return []string{fmt.Sprintf("SELECT GET_LOCK(%s, %d)", m.lockName(l), patience)}
+			return []string{fmt.Sprintf("SELECT GET_LOCK(%s, %d)", m.lockName(l), lockSeconds)}
 		},
 		release: func(l lock) string {
 			if l == commitLock {
@@ -184,7 +184,7 @@ func (m mysql) removeTriggers(ctx context.Context) error {
 }
 
 func (m mysql) changeSchema(ctx context.Context, statements []string) error {
-	limit := fmt.Sprintf("SET lock_wait_timeout = %d", int(schemaPatience.Seconds()))
+	limit := fmt.Sprintf("SET lock_wait_timeout = %d", int(schemaTimeout.Seconds()))
 
 	for _, statement := range slices.Concat([]string{limit}, statements) {
 		_, err := m.db.query(ctx, statement)

@@ -40,7 +40,7 @@ func (postgres) lockStatements() lockStatements {
 		begin: []string{
 			"BEGIN ISOLATION LEVEL READ COMMITTED",
 			fmt.Sprintf("SET LOCAL idle_in_transaction_session_timeout = '%ds'", idleSeconds),
-			fmt.Sprintf("SET LOCAL lock_timeout = %d", schemaPatience.Milliseconds()),
+			fmt.Sprintf("SET LOCAL lock_timeout = %d", schemaTimeout.Milliseconds()),
 			fmt.Sprintf("SELECT pg_try_advisory_xact_lock(%d, %d)::int", lockClass, runLock),
 		},
 		end: "ROLLBACK",
@@ -167,7 +167,7 @@ func (p postgres) changeSchema(ctx context.Context, script string) error {
 	const lockNotAvailable = "55P03"
 	statement := p.scriptStatements("SET LOCAL lock_timeout = 500;\n" + script)[0]
 
-	for began := time.Now(); time.Since(began) < schemaPatience; {
+	for began := time.Now(); time.Since(began) < schemaTimeout; {
 		_, err := p.db.query(ctx, statement)
 		if codeOf(err) != lockNotAvailable && database.KindOf(err) != database.Conflict {
 			return err

@@ -13,7 +13,7 @@ import (
 const brakeOnForRetries = "the brake is on for retries"
 
 func wantBrakeEnded(w *world.World) {
-	time.Sleep(noticeCalm)
+	time.Sleep(noticeDebounce)
 	w.WantLogged(1, noticeEnded, "notice=brake")
 }
 

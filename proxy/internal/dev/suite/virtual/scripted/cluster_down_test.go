@@ -64,7 +64,7 @@ func TestOwnQueuesThatAreDownAreCalledDown(t *testing.T) {
 		declareOnThreeNodes(w)
 		time.Sleep(16 * time.Second)
 		r.WantState("consuming")
-		time.Sleep(noticeCalm)
+		time.Sleep(noticeDebounce)
 		w.WantLogged(1, noticeEnded, "notice=own-queue-down")
 	})
 }

@@ -20,18 +20,18 @@ const (
 // ErrNoTurn says that other messages have kept a program waiting. Neither the message nor the service is at fault.
 var ErrNoTurn error = &postponedError{text: "the jq program is busy with other messages", outcome: forward.Unreachable}
 
-// Turns limits the memory that the programs of a process take together.
-type Turns struct {
+// Semaphore limits the memory that the programs of a process take together.
+type Semaphore struct {
 	large, small *semaphore.Weighted
 }
 
-// NewTurns returns turns of which none is taken.
-func NewTurns() *Turns {
-	return &Turns{large: semaphore.NewWeighted(1), small: semaphore.NewWeighted(smallTotal)}
+// NewSemaphore returns one that no program holds.
+func NewSemaphore() *Semaphore {
+	return &Semaphore{large: semaphore.NewWeighted(1), small: semaphore.NewWeighted(smallTotal)}
 }
 
 // Share makes the program take turns with others. Call it before the first use.
-func (p *Program) Share(turns *Turns) { p.turns = turns }
+func (p *Program) Share(shared *Semaphore) { p.semaphore = shared }
 
 // RenderInTurn is Render, after a wait for the program's turn that ends at latestStart. A small message from which range
 // builds much starts over as a large one. A run during which the deadline passes gives ErrTooSlow.
@@ -69,7 +69,7 @@ func smallMemory(size int) int { return 256<<10 + 100*size }
 
 // BeginTurn waits until the program may run for a message of this size. Unless it returns ErrNoTurn, call EndTurn.
 func (p *Program) BeginTurn(ctx context.Context, size int, maxWait time.Duration) error {
-	line, weight := p.turns.lineFor(size)
+	line, weight := p.semaphore.lineFor(size)
 	isFree := line.TryAcquire(weight)
 	if isFree {
 		return nil
@@ -87,13 +87,13 @@ func (p *Program) BeginTurn(ctx context.Context, size int, maxWait time.Duration
 
 // EndTurn gives back what BeginTurn has taken for this size.
 func (p *Program) EndTurn(size int) {
-	line, weight := p.turns.lineFor(size)
+	line, weight := p.semaphore.lineFor(size)
 	line.Release(weight)
 }
 
-func (t *Turns) lineFor(size int) (line *semaphore.Weighted, weight int64) {
+func (s *Semaphore) lineFor(size int) (line *semaphore.Weighted, weight int64) {
 	if size > largeMessage {
-		return t.large, 1
+		return s.large, 1
 	}
-	return t.small, int64(size)
+	return s.small, int64(size)
 }
