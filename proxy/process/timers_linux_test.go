@@ -5,6 +5,7 @@ package process
 import (
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -14,9 +15,10 @@ import (
 func TestOnlyOneCoreRelaxesTimers(t *testing.T) {
 	const alone = "RABBITONCE_TEST_ALONE"
 	if os.Getenv(alone) == "" {
-		again := exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-run", "^"+t.Name()+"$", ".")
+		again := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-tags", "e2e", "-v", "-run", "^"+t.Name()+"$", ".")
 		again.Env = append(again.Environ(), "CGO_ENABLED=0", alone+"=1")
-		if out, err := again.CombinedOutput(); err != nil {
+		out, err := again.CombinedOutput()
+		if err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()) {
 			t.Errorf("%v\n%s", err, out)
 		}
 		return
