@@ -14,7 +14,7 @@ func TestDjangoWithOAuth2(t *testing.T) {
 	t.Run("sample", s.testSample)
 	t.Run("orders", s.testOrders)
 	t.Run("wrong password", s.testWrongPassword)
-	t.Run("invalid order", func(t *testing.T) { s.wantRejected(t, "Corner Café", "", "may not be blank") })
+	t.Run("invalid order", func(t *testing.T) { s.wantRejected(t, "Corner Café", " ", "may not be blank") })
 }
 
 // startDjango serves the invoice API of testdata/django.
@@ -22,7 +22,7 @@ func startDjango(t *testing.T) *shop {
 	s := newShop(t, "An OAuth2 service")
 	s.success = successLine
 	s.sessionLifetime = 12 * time.Second
-	s.refusal = [2]string{"Corner Café", ""}
+	s.refusal = [2]string{"Corner Café", " "}
 	s.database = "billing.db"
 	s.ordersQuery = "SELECT number FROM billing_invoice"
 	s.linesQuery = "SELECT number, note, sku, quantity, unit_price FROM billing_line JOIN billing_invoice i ON i.id = invoice_id"

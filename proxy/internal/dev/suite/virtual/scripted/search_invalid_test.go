@@ -343,7 +343,9 @@ func TestACorrectionAfterAnUnknownOutcome(t *testing.T) {
 		"also where conflicts count as duplicates":  {true, "duplicate", "bad conflict"},
 	} {
 		runSearch(t, name, func(w *world.World, app *searchApp) {
-			r := app.startWithWitness(append([]string{"FORWARD_CONCURRENCY=1", "DEDUP_ON_CONFLICT=" + c.onConflict}, soap.settings...)...)
+			// Deliveries that arrive together race for the claim.
+			oneByOne := []string{"PREFETCH=1", "FORWARD_CONCURRENCY=1", "DEDUP_ON_CONFLICT=" + c.onConflict}
+			r := app.startWithWitness(append(oneByOne, soap.settings...)...)
 			w.Script("bad", soap.refusal)
 			w.Publish("bad")
 			time.Sleep(30 * time.Second)
