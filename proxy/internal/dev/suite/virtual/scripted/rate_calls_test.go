@@ -179,7 +179,7 @@ func TestTheRetryAfterOfAHealthCheckIsObeyedForAMinuteAtMost(t *testing.T) {
 		runPlainShop(t, name, withFixedToken, func(t *testing.T, w *world.World, app *shop) {
 			app.set(answering("/me", c.reply))
 			app.start("FORWARD_RATE=10")
-			app.publishEach(190*time.Second, "a")
+			app.publishEach(170*time.Second, "a") // after three minutes, the checks slow down anyway
 
 			checks := w.Gets()
 			w.WantDuration("the last gap", checks[len(checks)-1].At.Sub(checks[len(checks)-2].At), c.gap)
