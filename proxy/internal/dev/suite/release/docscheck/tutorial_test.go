@@ -131,7 +131,7 @@ func (u *tutorial) run(t *testing.T, b block) {
 // environment returns this process's environment without the program's settings.
 func environment() map[string]string {
 	env := map[string]string{}
-	for _, name := range []string{"PATH", "HOME", "GOPATH", "GOCACHE", "GOMODCACHE", "GOPROXY", "GOFLAGS", "GOTOOLCHAIN"} {
+	for _, name := range []string{"PATH", "HOME", "GOPATH", "GOCACHE", "GOMODCACHE", "GOPROXY", "GOFLAGS", "GOTOOLCHAIN", "CGO_ENABLED"} {
 		if value, set := os.LookupEnv(name); set {
 			env[name] = value
 		}
