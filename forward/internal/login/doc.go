@@ -9,4 +9,20 @@
 //
 // Logins happen on use: there is no timer. Each runs on a goroutine of the source that found it due, and [Source.Close]
 // waits for it. No caller's context ends a login, because a service may count one that is cut off as a failed one.
+//
+// rabbitonce logs in again:
+//
+//   - when it uses a session after 75% of its lifetime. Requests go on with the old session meanwhile, up to 90%;
+//   - when the health check fails with an answer other than 502 to 504. That check follows failed and rejected
+//     requests. A 429, Retry-After, or a 5xx that a made-up session does not get, renews only a session that is over
+//     five minutes old;
+//   - before a request while the brake is on, at most once in five minutes. A session can pass the health check
+//     although its CSRF token has expired.
+//
+// A queue waits until its health check has failed once with a made-up session. If FORWARD_STATUS_DONE lists an error
+// status, such as 404 for a deletion, that answer counts only if the health check then passes with the same session.
+// Otherwise the outcome is unknown. Batches may count 200 as success without FORWARD_DONE_TEXT.
+//
+// Of a failed login's answer, only the status, the error's code and a redirect's target are shown. A 429's Retry-After
+// lengthens the pause that follows.
 package login

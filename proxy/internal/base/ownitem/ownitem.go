@@ -1,5 +1,9 @@
 // Package ownitem recognises a lookup that reads the very item which the request deletes or changes. That item was there
 // before the request, so finding it does not show that the work is done.
+//
+// rabbitonce itself guards only a DELETE or PATCH. If FORWARD_LOOKUP_URL is the URL of that request, a 2xx proves
+// nothing: the message becomes an unknown-outcome dead letter, and rabbitonce warns at startup. After a 404 or a
+// redrive, the request is sent again with Delivery-Outcome-Unknown.
 package ownitem
 
 import (

@@ -26,4 +26,14 @@
 // If a topic permission refuses a row, the rows sent with it can arrive twice. So can those of a row over
 // max_message_size, if that limit is below 64 KiB or was just lowered. If a topic permission refuses thousands of
 // different routing keys, their retries slow the outbox down, until the permission is granted or the rows are deleted.
+//
+// If thousands of rows accept no UPDATE at all, their retries can delay the others by minutes. Above 10,000, the outbox
+// stops and logs "the database refuses to update more than 10000 rows". Repair the trigger or constraint, or delete the
+// rows; publishing then resumes.
+//
+// On PostgreSQL, order is not kept among more than 100,000 rows with the same due_at. The default clock_timestamp()
+// avoids that; now() and CURRENT_TIMESTAMP give all rows of a transaction the same time.
+//
+// Rows that are being published count as waiting, and those held back while their queue does not confirm count as
+// later. The limit of 1,000 applies once to the rows that are due, and once to the others.
 package outbox

@@ -15,6 +15,13 @@
 // only if no direct reply was confirmed meanwhile. The broker is asked for one such caller at a time, so a backlog can
 // outrun its replies.
 //
+// Any 2xx except 204 becomes a reply if it counts as success. These limits follow from the rules above:
+//
+//   - If the broker takes over 2 seconds to confirm a reply, replies can overtake each other, even with ORDERING.
+//   - If PREFETCH times the round trip to the broker exceeds 2 seconds, direct replies to many different callers can
+//     time out as unsent. Lower PREFETCH, counting all queues that reply, or give the callers reply queues.
+//   - If answers are large, allow memory for PREFETCH of them.
+//
 // A warning of failed replies stays until a reply is sent, within minShownFor and maxShownFor. After no-answer or
 // unconfirmed, it stays for minShownFor.
 //

@@ -44,5 +44,10 @@
 //   - burst sends 60 messages, 4 at a time, and 60 more that are held until 20 run at once. One write in three fails. Of
 //     several writes of one kind to one table, only this trial disturbs the later ones.
 //
+// A run makes up to 1,000 requests. {n} becomes a new number of nine digits for each message, also in --header, and
+// {uuid} a UUID that ends in it. Of the sidecar's settings, FORWARD_*, ORDERING, DEDUP_MODE and DEDUP_ON_MISSING_ID
+// apply, but no URL. Messages are always repeated, whatever FORWARD_ON_UNKNOWN says. Without --wait, a deferral of over
+// 5 seconds is a question. A run can pass although a trial is skipped or says "not tested".
+//
 // Only requests run on other goroutines. They end with their trial.
 package verify

@@ -22,4 +22,10 @@
 //
 // A message that waits 10 minutes for its turn goes to the end of its queue, except with ORDERING. A lower PREFETCH
 // prevents that.
+//
+// Batches have these limits, beyond those in docs/4-options/batches.md:
+//
+//   - If you order by key, a batch has at most one message per ordering key.
+//   - The memory budget does not count a request's JSON. For a message over 512 KiB, allow an extra 1.4 times its size.
+//     A body full of control characters needs 6 times.
 package batching

@@ -10,6 +10,15 @@ import (
 // DEDUP_MODE=observe sends every message, also a conflict. A service that stores keys then answers with a success and
 // skips the work. Another key would make it repeat a resend, and withholding the message would harm a service that stores
 // none. So a conflict is sent with the used key, and a copy goes to the dead letters (sentcopy.go).
+//
+// A conflict is acked after its copy is confirmed. A crash or a lost connection before that repeats its request. A copy
+// can also have the reason conflict-sent although its work is done, in two cases:
+//
+//   - It is a duplicate of a conflict whose outcome was unknown.
+//   - A crash interrupted its request, and it has been in a wait queue since.
+//
+// With several replicas, after a crash, a message with the same ID as an interrupted one can wait for FORWARD_TIMEOUT.
+// The command retry-now refuses in observe mode, because nothing would keep a message waiting.
 
 // sendDespiteVerdict sends a message whose claim would not have led to a POST. It releases a granted claim, counts a
 // duplicate, and sends the message without a claim.
