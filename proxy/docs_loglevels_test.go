@@ -43,8 +43,9 @@ func TestLogPageHasEachMessageAtItsLevel(t *testing.T) {
 }
 
 type loggedMessage struct {
-	text   string   // of a concatenation, the first part
-	levels []string // several if the call chooses at run time
+	text    string   // of a concatenation, the first part
+	levels  []string // several if the call chooses at run time
+	hasHint bool     // the call names the field "hint"
 }
 
 func (m loggedMessage) isQuotedBy(row string) bool {
@@ -120,9 +121,14 @@ func messagesOfCall(t *testing.T, call *ast.CallExpr, local, global namedValues)
 
 		text, err := strconv.Unquote(literal.Value)
 		must.Succeed(t, err)
-		messages = append(messages, loggedMessage{text: text, levels: levels})
+		messages = append(messages, loggedMessage{text: text, levels: levels, hasHint: slices.ContainsFunc(call.Args, isHintKey)})
 	}
 	return messages
+}
+
+func isHintKey(argument ast.Expr) bool {
+	literal, ok := argument.(*ast.BasicLit)
+	return ok && literal.Value == `"hint"`
 }
 
 // namedValues holds what is assigned to each name, or returned by the function of that name.
