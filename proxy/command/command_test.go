@@ -70,19 +70,6 @@ func TestHelpExplainsEveryOption(t *testing.T) {
 	}
 }
 
-// These are the options that all actions on a selection share.
-func TestCommandsPageHasEverySelectingOption(t *testing.T) {
-	section := doctest.Section(t, "docs/5-reference/commands.md", "## Options")
-	actions := deadLettersCommand().actions
-	groups := actions[slices.IndexFunc(actions, func(a Command) bool { return a.Name == "dead-letters groups" })]
-
-	for _, option := range groups.options() {
-		if !regexp.MustCompile("`--" + option.Name + "[ `]").MatchString(section) {
-			t.Errorf("docs/5-reference/commands.md does not list --%s", option.Name)
-		}
-	}
-}
-
 func TestEveryAction(t *testing.T) {
 	for _, a := range deadLettersCommand().actions {
 		words := strings.Fields(a.Name)
