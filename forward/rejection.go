@@ -11,6 +11,9 @@ import (
 // A service may answer an ended login with a status that rejects the message, such as 400. So before a rejection counts,
 // the health check is sent with the same headers. Only if that is denied access too, the rejection becomes a failed
 // attempt. Any other failure leaves it alone, because a declined payment must not be sent again.
+//
+// If the check fails with another status, such as 404, the queue waits until it passes. A 5xx holds the queue only with
+// a rate, login or lookup. A 429 or a Retry-After is no denial.
 
 const (
 	// plainReviewTimeout is how long a hanging health path holds a rejection's worker in a plain queue.

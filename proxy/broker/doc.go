@@ -9,6 +9,19 @@
 // "Memory" in this package is the process's own. For the broker's memory and disk alarms, see
 // proxy/internal/rabbit/publishconn/alarm.go.
 //
+// # The connections of a replica
+//
+//   - Up to four for consuming. Its queues share them, so a large body delays the others on its connection.
+//   - One for each ordered queue.
+//   - Up to four for keeping auto-delete queues alive.
+//   - One each for publishing, replies, direct reply-to, and all bindings.
+//   - Up to one for each host of RABBITMQ_URL, to notice a node that is cut off. With one host, there are up to three
+//     for a moment, while a node seems to be down.
+//   - One for three seconds, every 30 seconds, to count backlogs, wait queues and dead letters. Some events add a count
+//     (package backlog).
+//
+// A low channel_max adds connections.
+//
 // # At the broker's limit of connections
 //
 // No connection is reserved in advance. When the limit refuses a dial, the process gives up a connection that matters

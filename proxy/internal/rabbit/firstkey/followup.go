@@ -62,7 +62,7 @@ func dropOrigin(headers broker.Table) {
 }
 
 // isFollowUp reports whether a delivery with the headers of our copy fits no return: it was published straight to the
-// original's exchange, under another key. The manual, keys.js and keys.php have the same rule.
+// original's exchange, under another key. keys.js and keys.php have the same rule.
 func isFollowUp(queue string, d *broker.Delivery) bool {
 	exchange, key := copiedFrom(queue, d.Headers)
 	if exchange != d.Exchange || !MayNameEvent(queue, d.Exchange, d.RoutingKey) {

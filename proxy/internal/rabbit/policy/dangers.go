@@ -24,7 +24,7 @@ const (
 const overflowCaution = ". Setting overflow to reject-publish helps only if every publisher uses confirms and resends, " +
 	"which a dead-letter exchange normally does not"
 
-// dangerFinder collects the dangers of one queue under one set of rules. The table in docs/5-reference/policies.md lists them.
+// dangerFinder collects the dangers of one queue under one set of rules. docs/5-reference/policies.md has an overview.
 // Its check methods add to found, and its advise methods return the text of a remedy.
 type dangerFinder struct {
 	queue   queueRules

@@ -1,5 +1,31 @@
 // Package pace spaces the requests of a queue by FORWARD_RATE, and shares that rate between messages, searches and
 // other calls.
+//
+// Beside its messages, each replica makes these calls:
+//
+//   - An idle queue makes none. With a search, it makes two an hour.
+//   - A quiet queue asks its health path before each last attempt, which under FORWARD_ON_UNKNOWN=deadletter is every
+//     attempt. With a search, it makes two calls after each success.
+//   - A backlog causes none. With a search, it causes at most one in 50.
+//   - A rejection or a failure causes one health check, if there is a health path.
+//   - An unknown outcome causes one health check, and about five calls for a search or three for a lookup.
+//   - An outage causes one every 2 seconds. Under a rate, failing answers slow that after three minutes, down to one a
+//     minute.
+//
+// A call has 10 seconds for its answer. With a rate, login or lookup, a 429's Retry-After delays the next one, by at
+// most a minute. The command retry-now ends that wait.
+//
+// These requests can exceed the rate:
+//
+//   - Tests for a wrong port, and health checks during a shutdown or a preStop hook.
+//   - The first search after check --dry-request, which follows at once to show a lagging index. If it is refused, it
+//     is repeated in its turn.
+//   - A call that has waited [MaxWait] for its turn.
+//   - If a session ends within a search or within two turns, the next login and the requests that need it.
+//
+// Replicas do not know of each other's turns. In a simulation of nginx's limit_req, three replicas had up to two thirds
+// of their requests refused without a burst, and none with burst=3. No work was repeated. Good messages became dead
+// letters only if the limit answered 503.
 package pace
 
 import (

@@ -12,4 +12,7 @@
 // prefetch already limits the refusals.
 //
 // This package only decides: the pipeline holds the messages.
+//
+// A message that is deferred, or held by the brake, goes through the short wait queues again and again. In an outage,
+// each waiting message is copied about three times a minute, and less often as it grows older.
 package refusal
