@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -8,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"gopkg.in/yaml.v3"
 
 	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/dev/kit/doctest"
@@ -85,7 +88,7 @@ func TestPrintedLinksLeadSomewhere(t *testing.T) {
 }
 
 // Released programs, alert rules and charts still name these addresses after the source has dropped them.
-// Add those of each release to the list, and remove none.
+// Add those of each release to the list, and remove none. If one moves, redirect it in .ci/site/moved.yml.
 func TestReleasedAddressesLeadSomewhere(t *testing.T) {
 	const list = "proxy/testdata/released-addresses.txt"
 
@@ -94,9 +97,19 @@ func TestReleasedAddressesLeadSomewhere(t *testing.T) {
 		t.Fatalf("%s is empty", list)
 	}
 
+	var moved map[string]string
+	must.Succeed(t, yaml.Unmarshal([]byte(doctest.Read(t, ".ci/site/moved.yml")), &moved))
+
 	for _, address := range addresses {
+		source := "a release that names " + address
 		page, anchor, _ := strings.Cut(address, "#")
-		wantTarget(t, "a release", "docs/"+page, anchor)
+		page = cmp.Or(moved[page], page)
+
+		if target, hasMoved := moved[address]; hasMoved && anchor != "" {
+			wantTarget(t, source, "docs/"+page, "") // a browser fetches the page before it follows the heading
+			page, anchor, _ = strings.Cut(target, "#")
+		}
+		wantTarget(t, source, "docs/"+page, anchor)
 	}
 }
 

@@ -1,5 +1,6 @@
 """Prepares the pages and the configuration in .cache/site, and runs Zensical on them. The script `build` starts it."""
 
+import json
 import os
 import shutil
 import subprocess
@@ -13,6 +14,7 @@ from pages import convert, page_name
 from search import index_rows
 
 HERE = Path(".ci/site")
+MANUAL = Path("docs")
 WORK = Path(".cache/site")
 PAGES = WORK / "pages"
 PUBLIC = WORK / "public"
@@ -20,7 +22,7 @@ PUBLIC = WORK / "public"
 REDIRECT = """<!doctype html>
 <title>rabbitonce</title>
 <link rel="icon" href="data:,">
-<script>location.replace("{target}" + location.hash)</script>
+<script>location.replace({headings}[location.hash] ?? "{target}" + location.hash)</script>
 <a href="{target}">Continue to the page</a>
 """
 
@@ -44,9 +46,14 @@ def main() -> None:
 
     index_rows(PUBLIC / "search.json")
 
+    moved = yaml.safe_load((HERE / "moved.yml").read_bytes())
+    for address in moved:
+        if "#" not in address:
+            write_redirect(address, moved)
+
     for source in sources:
-        if source.suffix == ".md" and source.is_relative_to("docs"):
-            write_redirect(source)
+        if source.suffix == ".md" and source.is_relative_to(MANUAL):
+            write_redirect(str(source.relative_to(MANUAL)), moved)
 
 
 def write_pages() -> set[Path]:
@@ -67,10 +74,20 @@ def write_pages() -> set[Path]:
     return written
 
 
-def write_redirect(page: Path) -> None:
+def write_redirect(page: str, moved: dict[str, str]) -> None:
     """The program and the alerts name a page by its Markdown file. A folder of that name leads to the page."""
-    target = os.path.relpath(page_name(page).with_suffix(".html"), page)
-    write(PUBLIC / page / "index.html", REDIRECT.format(target=target))
+    target = link_from(page, moved.get(page, page))
+    headings = {old.removeprefix(page): link_from(page, new) for old, new in moved.items() if old.startswith(f"{page}#")}
+
+    write(PUBLIC / MANUAL / page / "index.html", REDIRECT.format(target=target, headings=json.dumps(headings)))
+
+
+def link_from(folder: str, address: str) -> str:
+    """Returns the link from a folder of the site to a page or heading. Both are relative to the manual."""
+    page, separator, anchor = address.partition("#")
+    file = page_name(MANUAL / page).with_suffix(".html")
+
+    return os.path.relpath(file, MANUAL / folder) + separator + anchor
 
 
 def write(file: Path, text: str) -> None:
