@@ -10,6 +10,7 @@ import (
 
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/base/wait"
 	"rabbitonce/proxy/status"
 )
 
@@ -23,8 +24,7 @@ const (
 
 	// The interval of a queue that is missing or refused doubles up to maxAbsentInterval, because the broker logs each
 	// such reading as an error. A dead-letter queue is missing until its first dead letter.
-	maxAbsentInterval  = 15 * time.Minute
-	maxAbsentDoublings = 4
+	maxAbsentInterval = 15 * time.Minute
 
 	// maxHoldTime is how long a reader is assumed to hold the dead letters that are no longer ready. It is the broker's
 	// default consumer timeout: a consumer that stays longer has acknowledged them.
@@ -309,7 +309,5 @@ func (q *watchedQueue) interval(trigger readTrigger) time.Duration {
 		return deadLetterInterval
 	}
 
-	doublings := min(q.refusals, maxAbsentDoublings)
-	doubledInterval := deadLetterInterval << doublings
-	return min(doubledInterval, maxAbsentInterval) - scheduleSlack
+	return wait.Doubled(deadLetterInterval, q.refusals, maxAbsentInterval) - scheduleSlack
 }

@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"rabbitonce/proxy/backoff"
+	"rabbitonce/proxy/internal/base/wait"
 	"rabbitonce/proxy/outbound"
 )
 
 // A failed row is due again after firstRetry. The delay doubles with each attempt, up to lastRetry.
 const (
-	firstRetry   = time.Second
-	lastRetry    = time.Minute
-	maxDoublings = 6 // enough to reach lastRetry
+	firstRetry = time.Second
+	lastRetry  = time.Minute
 )
 
 // dueAtOnce is the delay of a postponed row that may be taken again immediately.
@@ -234,9 +234,8 @@ func (r *Relay) failWaiting(refused scope, failure *outbound.Failure) {
 // The delay has jitter. The broker refuses some rows by closing the channel, which also fails the other rows on that
 // channel. If they were all retried together, they would all fail again.
 func (r *Relay) fail(row *row, failure *outbound.Failure) {
-	earlierAttempts := max(row.attempts-1, 0)
-	doublings := min(earlierAttempts, maxDoublings)
-	delay := min(firstRetry<<doublings, lastRetry)
+	earlierAttempts := row.attempts - 1
+	delay := wait.Doubled(firstRetry, earlierAttempts, lastRetry)
 
 	row.setFailure(withRowAdvice(failure, row.destination, idColumn(r.cfg.Outbox)))
 	row.delay = backoff.Shortened(delay)

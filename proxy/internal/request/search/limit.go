@@ -8,12 +8,14 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"rabbitonce/proxy/internal/base/wait"
 )
 
 const (
-	// The pause after a refusal without Retry-After doubles from firstPause.
-	firstPause   = time.Second
-	maxDoublings = 5
+	// The pause after a refusal without Retry-After doubles from firstPause to lastPause.
+	firstPause = time.Second
+	lastPause  = 32 * time.Second
 	// maxRefusals in a row are a fault. Their pauses outlast a limit that counts by the minute.
 	maxRefusals = 8
 )
@@ -60,7 +62,7 @@ func (r *refusals) note(result error) (again bool, err error) {
 	}
 
 	if !time.Now().Before(r.resumeAt) { // requests that left together count once
-		pause := cmp.Or(retryAfter, firstPause<<min(r.inARow, maxDoublings))
+		pause := cmp.Or(retryAfter, wait.Doubled(firstPause, r.inARow, lastPause))
 		r.resumeAt = time.Now().Add(pause + rand.N(firstPause/2)) // replicas must not return together
 		r.inARow++
 	}
@@ -79,51 +81,51 @@ func (r *refusals) pauseLeft() time.Duration {
 	return max(0, time.Until(r.resumeAt))
 }
 
-// room limits the messages that are searched for at once. Each keeps a worker slot, and under a slow rate more of them
+// semaphore limits the messages that are searched for at once. Each keeps a worker slot, and under a slow rate more of them
 // would finish no sooner. It is safe for concurrent use.
-type room struct {
+type semaphore struct {
 	size int
 
-	mu      sync.Mutex
-	inside  int
-	patient *pacing // the only search that may wait out refusals, or nil
+	mu     sync.Mutex
+	inside int
+	waiter *pacing // the only search that may wait out refusals, or nil
 }
 
-// newRoom returns room for as many searches as FORWARD_RATE allows requests in a second.
-func newRoom(rate float64) *room {
+// newSemaphore returns a semaphore for as many searches as FORWARD_RATE allows requests in a second.
+func newSemaphore(rate float64) *semaphore {
 	if rate == 0 || rate > math.MaxInt32 {
-		return &room{size: math.MaxInt32}
+		return &semaphore{size: math.MaxInt32}
 	}
-	return &room{size: max(1, int(rate))}
+	return &semaphore{size: max(1, int(rate))}
 }
 
 // enter reports whether a search may begin. It must then call leave.
-func (r *room) enter() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (s *semaphore) enter() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
-	if r.inside == r.size || r.patient != nil {
+	if s.inside == s.size || s.waiter != nil {
 		return false
 	}
-	r.inside++
+	s.inside++
 	return true
 }
 
 // stay reports whether a search may wait out refusals. No other search begins until it leaves.
-func (r *room) stay(search *pacing) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (s *semaphore) stay(search *pacing) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
-	r.patient = cmp.Or(r.patient, search)
-	return r.patient == search
+	s.waiter = cmp.Or(s.waiter, search)
+	return s.waiter == search
 }
 
-func (r *room) leave(search *pacing) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (s *semaphore) leave(search *pacing) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
-	r.inside--
-	if r.patient == search {
-		r.patient = nil
+	s.inside--
+	if s.waiter == search {
+		s.waiter = nil
 	}
 }

@@ -31,9 +31,9 @@ func sendOnce(ctx context.Context, request func(context.Context) error) error {
 
 // pacing sends the requests of the search for one message in doubt.
 type pacing struct {
-	pacer    *pace.Pacer
-	refusals *refusals
-	room     *room
+	pacer     *pace.Pacer
+	refusals  *refusals
+	semaphore *semaphore
 
 	hasBegun   bool // a request was answered
 	hasHurried bool // a request has disregarded the rate
@@ -102,7 +102,7 @@ func (p *pacing) awaitPause(ctx context.Context, deadline time.Time) error {
 		return Postponed{Delay: pause}
 	}
 
-	mayWait := p.room.stay(p)
+	mayWait := p.semaphore.stay(p)
 	if !mayWait {
 		return Postponed{Delay: pause}
 	}

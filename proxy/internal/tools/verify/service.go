@@ -17,6 +17,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/wait"
 	"rabbitonce/proxy/internal/request/proxyprobe"
 )
 
@@ -282,7 +283,7 @@ func (s *service) deliver(ctx context.Context, m *message) error {
 
 		exhausted = repeats >= leastRepeats && time.Now().After(deadline)
 		s.send(ctx, m)
-		delay = min(max(2*delay, firstRetryDelay), lastRetryDelay)
+		delay = wait.Doubled(firstRetryDelay, repeats-1, lastRetryDelay)
 	}
 	return ctx.Err()
 }
