@@ -3,4 +3,6 @@
 //
 // A [Detector] names what is wrong with an answer, and neither allocates nor locks for an ordinary one. A [Reporter]
 // logs the findings and keeps them for the status page. Both are safe for concurrent use.
+//
+// The proxy's own answer is recognised only for Caddy. Over HTTP, a fatal error is found only in the first 64 KiB.
 package suspicious

@@ -3,7 +3,7 @@ package suspicious
 // Kind is what is wrong with an answer.
 type Kind uint8
 
-// The kinds are listed in docs/3-run/monitoring.md.
+// The kinds, which texts describes.
 const (
 	None Kind = iota
 	sourceCode

@@ -5,6 +5,17 @@
 // So the facts come from the management API, which package policy asks. They are the view of the node that answers.
 //
 // A basic.get would tell a queue without a leader from an empty one, but each could count towards a delivery limit.
+//
+// The status page shows a queue that is down within 75 seconds, and keeps the last count of its dead letters. With
+// ORDERING, a wait queue that is down does not fail check. If reject mode sends dead letters through the default
+// exchange to a classic queue that is down, they are held, and the warning says that no such queue is found.
+//
+// If the node that answers is cut off, check calls all queues down. If it also led a source queue, idle replicas on
+// sound nodes show queue-down and fail READY_REQUIRES=broker, but still process messages. Without the API, check passes
+// a source queue that is down, and can count 0 messages on a node that is cut off. The dead-letter commands still fail.
+//
+// A member may not run although its node does, as when the queue was declared while that node was down. On RabbitMQ 4,
+// seeing that needs the management plugin's statistics, and can take 5 minutes.
 package members
 
 import (

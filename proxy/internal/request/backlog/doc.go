@@ -17,4 +17,16 @@
 // first retry in five minutes. It counts for the status page and the command inspect too, and before each dead letter
 // if the dead-letter queue has a length limit. Counts that are less than three seconds apart share one connection,
 // which is replaced after 30 seconds.
+//
+// # Limits
+//
+// A queue moves while any replica finishes a message, or moves one to a wait queue. A backlog is not judged while all
+// replicas are paused, or the store is down. If the broker refuses one more connection, a busy queue is not counted.
+//
+// An import that is published for over 10 minutes looks like an overload. An overload that comes in bursts 15 minutes
+// or more apart is missed, and so can be one whose messages expire. If FORWARD_TIMEOUT or FORWARD_WORK_MAX exceeds 5
+// minutes, falling behind needs that much work, for twice that time. It is not reported if another program consumes.
+//
+// If two brokers have the same vhost and queue, and their replicas share a store, as during a move, the replicas of one
+// can hide these conditions on the other.
 package backlog

@@ -11,4 +11,22 @@
 //
 // A held retry releases its claim and circles through a wait queue, where it blocks nothing. A last attempt, and one
 // after an unknown outcome, count as retries even if they are the second. A retry that the service asked for does not.
+//
+// After --release-brake, the brake can come on again once a message has succeeded, or 15 minutes have passed. It also
+// does so for another kind of failure, such as 500 instead of 422. The status page and the metrics show the brake only
+// while it has something to hold. Without a success, the next failure brings it back.
+//
+// A braked replica leaves the messages to another program for as long as that program takes them. If the program hangs
+// without a prefetch limit, it takes every message, and as the single active consumer it stops the queue.
+//
+// # Passing over bad messages
+//
+// While all messages are held, they move to the back of the queue, so that a good one behind them gets a turn. Nothing
+// is passed over while the brake passes one message a second, or with batches, ORDERING, DEDUP_MODE=observe or
+// DEDUP_ON_MISSING_ID=forward. The same holds under a TTL, or a length limit that drops messages. With reject-publish,
+// it holds from 90% of max-length, or from an estimated half of max-length-bytes, because a full queue would not take
+// the messages back. A policy's limit is known only with RABBITMQ_MANAGEMENT_URL.
+//
+// Bad messages with a higher priority come back in front of the good ones, which can then wait for ten minutes or more.
+// The same can happen on RabbitMQ 3.10, if several replicas serve a queue with a single active consumer.
 package brake

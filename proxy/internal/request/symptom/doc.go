@@ -19,4 +19,13 @@
 // Nothing here changes what happens to a message.
 //
 // The store has no index of unfinished records, because that would cost every message a write.
+//
+// # Failures and schedules
+//
+// The share of successes warns if at least 10 requests have failed, and fewer have succeeded. A job that reports on
+// time is never late, and its request counts when it ends.
+//
+// A deferral counts as a failure, unless it schedules the message. The first Retry-After does that, and so does any of
+// an hour or more, but none with 503. If a scheduled message gets another Retry-After of under an hour, as from a rate
+// limit or a task that keeps postponing itself, it stays late from the time for which it was scheduled.
 package symptom

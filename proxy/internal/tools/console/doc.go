@@ -10,4 +10,6 @@
 //
 // Text from a dead letter is untrusted. It reaches a page only through g.Text or an attribute, and invisible characters
 // are shown as escapes.
+//
+// If a replica answers at ADMIN_ADDR, the search finds its recent retries too, but only by their IDs.
 package console

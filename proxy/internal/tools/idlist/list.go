@@ -1,5 +1,8 @@
 // Package idlist reads message IDs from a text file: one a line, or one column of a table as a spreadsheet or a database
 // saves it. A wrong ID can repeat work, so a file that has more than one reading is refused.
+//
+// A table has commas, semicolons or tabs, in UTF-8 or UTF-16. Blanks around an ID are removed. An ID that is listed
+// twice is read twice, so a dry run of forget counts it twice.
 package idlist
 
 import (

@@ -15,4 +15,9 @@
 //
 // A message that was ever deferred or had an unknown outcome needs a mark to be hastened. It has none after a job's report,
 // or after a restart or a lost channel under ORDERING, and then keeps its wait.
+//
+// After an unknown outcome, only an inconclusive lookup is repeated early. If the store has lost a message's record,
+// its wait ends whatever its last request got. A message that failed in the last few seconds may still be on its way to
+// a wait queue, and needs another run. If the management API fails, a policy's limits are unknown, so a run needs
+// --force.
 package retrynow

@@ -23,4 +23,8 @@
 //     counts messages. For an exchange, the first of QUEUES is counted.
 //   - After an overdue confirm, it moves without a further sign. No count tells a leader that is cut off from a stalled
 //     disk.
+//
+// A confirm is overdue after about 12 seconds, even without a cluster, and the unconfirmed messages may then arrive
+// twice. If every published message goes to a queue that stays full, the publisher keeps changing hosts. A consumer
+// leaves a leader that is cut off only once messages pile up.
 package failover

@@ -29,4 +29,7 @@
 //
 // An ordered queue waits without a consumer, because a quorum queue delivers returned messages in the order of their
 // return. A consumer that took later messages, and gave them back, would put them first.
+//
+// The warning after the wait stands until the node is back or removed. If another program consumes an ordered queue,
+// every lost connection can cause the wait.
 package lostconsumer

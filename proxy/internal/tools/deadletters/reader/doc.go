@@ -13,4 +13,8 @@
 // from getting past the copy. Only the broker's own dead letters still have the first two.
 //
 // One goroutine owns the state of a pass and waits for its publishes. Packages redrive and deadletters have the tests.
+//
+// A pass tests for an alarm with empty messages, which the broker counts as unroutable. The broker can disconnect a
+// pass whose output blocks, such as an export that is piped into less; writing to a file avoids that. While the queue
+// has no leader, a pass fails with "Cannot get a message from queue".
 package reader
