@@ -1,5 +1,16 @@
 # Former addresses below docs/, and where the site now leads them.
 # A heading needs its own line only if it did not move with its page.
+2-adopt/event-types.md: 2-adopt/handler.md
+2-adopt/event-types.md#limits: 2-adopt/handler.md#several-event-types
+2-adopt/transactions.md: 2-adopt/handler.md
+2-adopt/transactions.md#cases-to-look-for: 2-adopt/handler.md#what-a-transaction-changes
+3-run/pausing.md: 3-run/operations.md
+3-run/pausing.md#if-the-store-fails: 3-run/operations.md#limits-of-a-pause
+3-run/pausing.md#limits-of-pausing-all-replicas: 3-run/operations.md#limits-of-a-pause
+3-run/pausing.md#pause-resume-and-drain: 3-run/operations.md#pause-a-queue
+3-run/pausing.md#what-goes-on-during-a-pause: 3-run/operations.md#limits-of-a-pause
+3-run/replicas.md: 3-run/operations.md
+3-run/replicas.md#replicas: 3-run/operations.md#listing-replicas
 batches.md: 4-options/batches.md
 configuration.md: 5-reference/configuration.md
 dead-letters.md: 3-run/dead-letters.md

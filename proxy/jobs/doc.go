@@ -16,7 +16,7 @@
 // FORWARD_ON_UNKNOWN. A Tracker notices silence only to announce it (silence.go) and free the job's slot (outcome.go).
 // So if the service restarts together with this process, its dead jobs count as running until they fall silent.
 //
-// Jobs have these limits, beyond those in the manual:
+// Jobs have these limits:
 //
 //   - If a request gets no answer, the service may still have started the job. So rabbitonce waits FORWARD_SILENCE
 //     longer before resending. The message counts towards FORWARD_WORK_CONCURRENCY until then.

@@ -27,7 +27,7 @@
 // and at shutdown. abortCtx ends near the end of SHUTDOWN_GRACE and cuts POSTs off. Results are written under a third,
 // short context that outlives abortCtx, so that a POST that was cut off is recorded as unknown.
 //
-// ORDERING has these rare cases, beyond those in docs/4-options/ordering.md:
+// These details of ORDERING add to docs/4-options/ordering.md:
 //
 //   - A connection that is reset only on the replica's side, as by a NAT, stops the queue for up to 30 seconds, until
 //     the broker misses its heartbeats.
@@ -36,6 +36,4 @@
 //     paused, or a message is near the delivery limit, the active replica keeps them.
 //   - If you lower PREFETCH on a quorum queue, then returned messages can change order for a while; give all replicas
 //     the same value. Undecodable headers also lower PREFETCH.
-//   - If large messages do not fit in memory, then all held messages return to the queue. rabbitonce stops consuming
-//     before one reaches a known delivery limit; restart it with more memory.
 package pipeline

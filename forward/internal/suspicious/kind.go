@@ -3,7 +3,7 @@ package suspicious
 // Kind is what is wrong with an answer.
 type Kind uint8
 
-// The kinds, which texts describes.
+// The table texts describes each kind.
 const (
 	None Kind = iota
 	sourceCode

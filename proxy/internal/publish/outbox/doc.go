@@ -35,5 +35,5 @@
 // avoids that; now() and CURRENT_TIMESTAMP give all rows of a transaction the same time.
 //
 // Rows that are being published count as waiting, and those held back while their queue does not confirm count as
-// later. The limit of 1,000 applies once to the rows that are due, and once to the others.
+// later. The counts stop at 1,000 rows that are due, and 1,000 that are not.
 package outbox

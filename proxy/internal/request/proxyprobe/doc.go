@@ -4,16 +4,7 @@
 // of FORWARD_URL's path: a proxy routes it like a message, and a handler that looks at the path or at the method does
 // not run. GET or OPTIONS on the path of FORWARD_URL would run a plain script.
 //
-// Without a health path, the probe has these risks:
-//
-//   - If the proxy answers the probe itself, an outage goes unnoticed and causes dead letters. In nginx, avoid location
-//     = /orders and Debian's default try_files ... =404.
-//   - With Apache, an outage can go unnoticed. rabbitonce then resends each message until RETRY_MAX_AGE, as it does a
-//     message that crashes your service.
-//   - With FORWARD_ON_UNKNOWN=deadletter, each trial during an outage becomes a dead letter. Apache's first 503 can
-//     hold the queue until a trial is answered, up to 5 minutes after the repair.
-//   - If the proxy routes the probe to another application, and that one is down, your queue waits for the next trial.
-//     An ordered queue can stay blocked.
+// docs/4-options/proxies.md lists the risks of that probe.
 //
 // HAProxy's retry-on sends a POST again after a broken connection. If the service has died, that retry cannot connect,
 // and HAProxy can answer 503, which says that nothing was done. So the manual turns such retries off.
