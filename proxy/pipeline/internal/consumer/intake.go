@@ -25,6 +25,7 @@ type Intake struct {
 	startGoroutine func(func())
 	addWaiting     func(int64)
 	onEntered      func() // handlerEntered, bound once for all deliveries
+	batched        bool   // the handlers only wait for their batch, and so need no stack for a request
 
 	mu           sync.Mutex
 	backlog      []message.Arrival
@@ -80,7 +81,9 @@ func (in *Intake) startHandlersLocked() {
 	for in.entering < minEntering && in.firstUntaken < len(in.backlog) {
 		arrival := in.popLocked()
 		in.startGoroutine(func() {
-			growStack()
+			if !in.batched {
+				growStack()
+			}
 
 			for more := true; more; {
 				in.handle(arrival)

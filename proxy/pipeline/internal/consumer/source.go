@@ -94,6 +94,7 @@ func NewSource(opts SourceOptions, newOrder func(*Source) Order) *Source {
 	q := &Source{SourceOptions: opts}
 	q.Order = newOrder(q)
 	q.Intake = NewIntake(q.Order.Deliver, opts.Handlers.Start, opts.Waits.Add)
+	q.Intake.batched = opts.Cfg.Forward.Batches()
 	return q
 }
 
