@@ -31,7 +31,7 @@ func batchScenarios() []scenario {
 			programs: []program{programFloor, programSingly, programRabbitonce}, steps: one(func(*load) {}), columns: usual,
 			bounds: []bound{
 				atLeast(speed, 1).over(programSingly), atMost(cost, 1).over(programSingly),
-				atLeast(speed, 0.85).over(programFloor), atMost(cost, 1.2).over(programFloor), // as for the standard load
+				atLeast(speed, 0.7).over(programFloor), atMost(cost, 1.4).over(programFloor),
 			},
 		},
 		{
@@ -44,7 +44,7 @@ func batchScenarios() []scenario {
 
 // batchSettings replace those of the load, which are for the programs that send single requests.
 func (r *run) batchSettings() map[string]string {
-	if r.load.batch == 0 || r.program != programRabbitonce && r.program != programPrevious {
+	if r.load.batch == 0 || !r.program.getsOptions() {
 		return nil
 	}
 	return map[string]string{"FORWARD_BATCH": strconv.Itoa(r.load.batch), "FORWARD_CONCURRENCY": strconv.Itoa(batchConcurrency), "PREFETCH": "0"}

@@ -3,12 +3,14 @@ package main
 import "fmt"
 
 // bound is what a figure of rabbitonce is held to: by itself, divided by another program's, or less that one.
+// It guards against a loss, and is no goal: set it from measured figures, with room for noise.
 type bound struct {
 	measure measure
 	limit   float64
 	least   bool    // the figure must be at least the limit; else at most
 	other   program // "" is none
 	minus   bool    // subtract the other's figure instead of dividing by it
+	step    string  // the label of the only step that it applies to; "" is all
 }
 
 func atMost(m measure, limit float64) bound  { return bound{measure: m, limit: limit} }
@@ -23,6 +25,12 @@ func (b bound) over(p program) bound {
 // above compares with another program's figure, as a difference.
 func (b bound) above(p program) bound {
 	b.other, b.minus = p, true
+	return b
+}
+
+// in applies the bound to one step only.
+func (b bound) in(step string) bound {
+	b.step = step
 	return b
 }
 

@@ -38,3 +38,13 @@ func TestProgramsAreComparedWithinRounds(t *testing.T) {
 		t.Errorf("verdict %+v", v)
 	}
 }
+
+func TestABoundCanApplyToOneStep(t *testing.T) {
+	sc := scenario{bounds: []bound{atMost(cost, 1), atMost(peak, 2).in("small"), atMost(peak, 3).in("large")}}
+
+	var limits []float64
+	for _, b := range sc.boundsOf(step{label: "large"}) {
+		limits = append(limits, b.limit)
+	}
+	must.Equal(t, "limits", []float64{1, 3}, limits)
+}

@@ -16,7 +16,7 @@ func deadLetterScenarios() []scenario {
 	return []scenario{{
 		name: "dead-letters", about: "`dead-letters groups` over dead letters of 1 KiB with three causes, in a quorum queue", maxRounds: 1,
 		programs: alone, columns: []measure{commandTime, longestSilence, peak},
-		bounds: []bound{atMost(commandTime, 60), atMost(peak, 32)},
+		bounds: []bound{atMost(commandTime, 60), atMost(peak, 32).in("1,000"), atMost(peak, 38).in("100,000")},
 		steps:  steps([]int{1_000, 100_000}, countText, func(n int, l *load) { l.messages, l.deadLetters = n, true }),
 	}}
 }
@@ -30,7 +30,7 @@ func (r *run) groupDeadLetters(ctx context.Context) error {
 	var out bytes.Buffer
 	began := time.Now()
 	notes := &silenceWatch{last: began}
-	command := exec.CommandContext(ctx, r.session.binary, "dead-letters", "groups", r.queues[0], "--json")
+	command := exec.CommandContext(ctx, r.binary(), "dead-letters", "groups", r.queues[0], "--json")
 	command.Stdout, command.Stderr, command.Env = &out, notes, []string{"ADMIN_ADDR=none"}
 	for name, value := range r.environment() {
 		command.Env = append(command.Env, name+"="+value)

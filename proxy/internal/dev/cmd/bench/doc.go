@@ -18,7 +18,7 @@
 //   - service.go is a hand-written HTTP server, because net/http would use most of a small machine's CPU.
 //   - batches.go has the scenarios with batches, and php.go a service in php-fpm.
 //   - calls.go measures the round trip of a call, beside a baseline that replies.
-//   - outcome.go holds the results. report.go, headline.go and page.go render them.
+//   - outcome.go holds the results. report.go prints them, and page.go records those that page_tables.go lists.
 //
 // # Goroutines
 //

@@ -47,16 +47,21 @@ func (r *run) launch() (*fleet, error) {
 
 func (r *run) command() []string {
 	command := []string{r.session.self, string(r.program)}
-	switch r.program {
-	case programRabbitonce, programSingly, programRaw:
-		command = []string{r.session.binary}
-	case programPrevious:
-		command = []string{r.session.against}
+	if r.program.isRabbitonce() {
+		command = []string{r.binary()}
 	}
 	if r.load.counted {
 		return underValgrind(command)
 	}
 	return command
+}
+
+// binary returns the path of the run's version of rabbitonce.
+func (r *run) binary() string {
+	if r.program.isEarlier() {
+		return r.session.against[r.program]
+	}
+	return r.session.binary
 }
 
 func (r *run) environment() map[string]string {

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,9 +13,9 @@ import (
 
 // options are what a session is told.
 type options struct {
-	brokerURL, redisURL string // "" for throwaway ones
-	program             string // the rabbitonce to measure; "" builds it as it is released
-	against             string // another rabbitonce to compare it with; "" is none
+	brokerURL, redisURL string             // "" for throwaway ones
+	program             string             // the rabbitonce to measure; "" builds it as it is released
+	against             map[program]string // the paths of other versions to compare it with
 	scenarios           []scenario
 	rounds              int
 	strict              bool   // a missed bound is a failure
@@ -25,12 +26,12 @@ type options struct {
 
 // parseOptions reads the command line, and where the servers are from the environment.
 func parseOptions(args []string, getenv func(string) string, complaints io.Writer) (options, error) {
-	o := options{brokerURL: getenv("RABBITMQ_URL"), redisURL: getenv("REDIS_URL")}
+	o := options{brokerURL: getenv("RABBITMQ_URL"), redisURL: getenv("REDIS_URL"), against: map[program]string{}}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(complaints)
 	pattern := flags.String("scenario", "", "scenarios to measure: a regular expression for whole `names`; without it the quick ones")
 	flags.IntVar(&o.rounds, "rounds", 9, "rounds of each scenario, fewer for slow ones; figures are medians")
-	flags.StringVar(&o.against, "against", "", "rabbitonce `binary` from before a change, to run in the same rounds")
+	flags.Func("against", "rabbitonce `binary` from before a change, to run in the same rounds; may be repeated", o.addEarlier)
 	flags.StringVar(&o.program, "program", "", "rabbitonce `binary` to measure, instead of one that is built")
 	flags.BoolVar(&o.strict, "strict", false, "exit with 1 when a bound is missed")
 	flags.BoolVar(&o.record, "record", false, "write what was measured into the page")
@@ -52,6 +53,17 @@ func parseOptions(args []string, getenv func(string) string, complaints io.Write
 	var err error
 	o.scenarios, err = choose(allScenarios(), *pattern)
 	return o, err
+}
+
+// addEarlier adds a binary of -against, under its file's name.
+func (o *options) addEarlier(path string) error {
+	name := program(earlierPrefix + filepath.Base(path))
+	if other, taken := o.against[name]; taken {
+		return fmt.Errorf("%s has the same file name: rename one", other)
+	}
+
+	o.against[name] = path
+	return nil
 }
 
 // choose returns the scenarios whose whole names match, in their order; the quick ones for "".

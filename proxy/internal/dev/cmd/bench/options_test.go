@@ -40,6 +40,26 @@ func TestServersComeFromTheEnvironment(t *testing.T) {
 	}
 }
 
+func TestEarlierBinariesGetTheSameWork(t *testing.T) {
+	o, err := parseOptions([]string{"-against", "bin/0.6", "-against", "bin/0.7"}, noEnvironment, io.Discard)
+	must.Succeed(t, err)
+
+	s := &session{options: o, binary: "bin/new"}
+	work := load{template: bodyProgram, batch: 100}
+	current := &run{session: s, program: programRabbitonce, load: work, service: &service{}}
+
+	for name, path := range map[program]string{"earlier 0.6": "bin/0.6", "earlier 0.7": "bin/0.7"} {
+		earlier := &run{session: s, program: name, load: work, service: &service{}}
+		must.Equal(t, "command", []string{path}, earlier.command())
+		must.Equal(t, "settings", current.environment(), earlier.environment())
+	}
+}
+
+func TestEarlierBinariesNeedDifferentNames(t *testing.T) {
+	_, err := parseOptions([]string{"-against", "a/rabbitonce", "-against", "b/rabbitonce"}, noEnvironment, io.Discard)
+	must.Contain(t, fmt.Sprint(err), "a/rabbitonce has the same file name")
+}
+
 // TestScenariosMakeSense holds what the code takes for granted.
 func TestScenariosMakeSense(t *testing.T) {
 	all := allScenarios()
@@ -56,6 +76,9 @@ func TestScenariosMakeSense(t *testing.T) {
 		for _, b := range s.bounds {
 			if b.other != "" && !slices.Contains(s.programs, b.other) {
 				t.Errorf("%s has a bound against %s, which it does not run", s.name, b.other)
+			}
+			if !slices.ContainsFunc(s.steps, func(st step) bool { return slices.Contains(s.boundsOf(st), b) }) {
+				t.Errorf("%s has a bound for the step %q, which it lacks", s.name, b.step)
 			}
 		}
 		for _, st := range s.steps {

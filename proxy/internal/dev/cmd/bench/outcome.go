@@ -31,6 +31,16 @@ func (s stepOutcome) by() map[program]figures {
 	return all
 }
 
+// figuresOf returns the figures of a program in a step, or nil if they were not measured.
+func (o outcome) figuresOf(step string, p program) figures {
+	for _, st := range o.Steps {
+		if st.Label == step {
+			return st.by()[p]
+		}
+	}
+	return nil
+}
+
 // missed are the bounds that were not met.
 func (o outcome) missed() []verdict {
 	var all []verdict

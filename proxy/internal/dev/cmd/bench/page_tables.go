@@ -1,15 +1,11 @@
 package main
 
-import (
-	"fmt"
-	"slices"
-	"strings"
-)
-
 // pageTable is a table of the page. The JSON file keeps the figures that no table shows.
 type pageTable struct {
 	title    string
+	about    string
 	measures []measure
+	relative bool // each figure is divided by that of the scenario's control
 	rows     []pageRow
 }
 
@@ -20,99 +16,96 @@ type pageRow struct {
 	program        program
 }
 
+// controls says where each scenario of a relative table has rabbitonce under the standard load.
+var controls = map[string]struct {
+	step    string
+	program program
+}{
+	"standard":      {"", programRabbitonce},
+	"stores":        {"Redis", programRabbitonce},
+	"template":      {"", programRaw},
+	"jq":            {"", programRaw},
+	"batch-instant": {"", programSingly},
+}
+
 var pageTables = []pageTable{
-	{"Speed and memory", []measure{speed, cost, peak}, []pageRow{
-		{"default settings", "defaults", "", programRabbitonce},
-		{"default settings, a plain Go consumer without deduplication", "defaults", "", programBaseline},
-		{"default settings, 200 queues", "growth-queues", "200", programRabbitonce},
-		{"concurrency 64", "standard", "", programRabbitonce},
-		{"concurrency 64, a plain Go consumer without deduplication", "standard", "", programBaseline},
-		{"concurrency 64, PostgreSQL", "stores", "PostgreSQL", programRabbitonce},
-		{"concurrency 64, PostgreSQL with a million records", "stores", "PostgreSQL, 1,000,000 records", programRabbitonce},
-		{"concurrency 64, MariaDB", "stores", "MariaDB", programRabbitonce},
-		{"concurrency 64, a JSON template", "template", "", programRabbitonce},
-		{"concurrency 64, the same run without the template", "template", "", programRaw},
-		{"concurrency 64, a jq program", "jq", "", programRabbitonce},
-		{"concurrency 64, the same run without jq", "jq", "", programRaw},
-		{"batches of 100", "batch-instant", "", programRabbitonce},
-		{"php-fpm that takes 10 ms a request", "batch-php", "", programSingly},
-		{"php-fpm that takes 10 ms a request, batches of 100", "batch-php", "", programRabbitonce},
-		{"an empty queue", "idle", "", programRabbitonce},
-		{"publishing, 16 requests at once", "publish", "", programRabbitonce},
-		{"an outbox in PostgreSQL, rows of 500 bytes", "outbox", "no delayed rows", programRabbitonce},
-	}},
-	{"Delay", []measure{medianLatency, tailLatency}, []pageRow{
-		{"from publishing to the POST, at 100 messages a second", "batch-lone", "", programSingly},
-		{"from publishing to the POST, at 100 a second, with batches", "batch-lone", "", programRabbitonce},
-		{"from publishing to the POST, at 500 a second, while PostgreSQL removes expired records", "cleaning", "PostgreSQL", programRabbitonce},
-		{"from an outbox row's commit to its deletion", "outbox", "no delayed rows", programRabbitonce},
-		{"a call and its reply, with direct reply-to", "call", "direct", programRabbitonce},
-		{"a call and its reply, with direct reply-to, a plain Go consumer", "call", "direct", programBaseline},
-		{"a call and its reply, with a temporary queue", "call", "queue", programRabbitonce},
-		{"a call and its reply, with a temporary queue, a plain Go consumer", "call", "queue", programBaseline},
-	}},
-	{"Dead letters", []measure{commandTime, peak}, []pageRow{
-		{"grouping 100,000", "dead-letters", "100,000", programRabbitonce},
-	}},
-}
-
-// generated is the generated part of the page: the tables, and the machines that they were measured on.
-func generated(all []outcome) string {
-	var text strings.Builder
-	var machines []string
-	for _, t := range pageTables {
-		header := []string{"load"}
-		for _, m := range t.measures {
-			header = append(header, m.title())
-		}
-		var rows [][]string
-		for _, row := range t.rows {
-			if o, f := row.find(all); f != nil {
-				rows = append(rows, row.cells(o, f, t.measures))
-				if !slices.Contains(machines, o.Machine) {
-					machines = append(machines, o.Machine)
-				}
-			}
-		}
-		if len(rows) > 0 {
-			fmt.Fprintf(&text, "## %s\n\n%s\n", t.title, table(append(header, "to repeat: `SCENARIO=`"), rows))
-		}
-	}
-	return text.String() + "Measured on " + strings.Join(machines, "; and on ") + ".\n"
-}
-
-// find returns the figures of the row, or nil if they were not measured.
-func (r pageRow) find(all []outcome) (outcome, figures) {
-	for _, o := range all {
-		for _, st := range o.Steps {
-			if o.Name == r.scenario && st.Label == r.step {
-				return o, st.by()[r.program]
-			}
-		}
-	}
-	return outcome{}, nil
-}
-
-func (r pageRow) cells(o outcome, f figures, measures []measure) []string {
-	cells := []string{r.what}
-	for _, m := range measures {
-		cell := ""
-		if value, measured := f[m]; measured {
-			cell = m.format(value)
-		}
-		cells = append(cells, cell)
-	}
-	return append(cells, "`"+o.Name+"`")
-}
-
-// table renders a Markdown table.
-func table(header []string, rows [][]string) string {
-	var text strings.Builder
-	line := func(cells []string) { text.WriteString("| " + strings.Join(cells, " | ") + " |\n") }
-	line(header)
-	text.WriteString(strings.Repeat("|---", len(header)) + "|\n")
-	for _, row := range rows {
-		line(row)
-	}
-	return text.String()
+	{
+		title:    "Speed and memory",
+		about:    "The *standard load* uses Redis, with `FORWARD_CONCURRENCY=64` and `PREFETCH=512`.",
+		measures: []measure{speed, cost, peak},
+		rows: []pageRow{
+			{"the standard load", "standard", "", programRabbitonce},
+			{"the default settings, with a concurrency of 4", "defaults", "", programRabbitonce},
+			{"a plain Go consumer without deduplication, with a concurrency of 4", "defaults", "", programBaseline},
+		},
+	},
+	{
+		title: "Compared with the standard load",
+		about: "Each figure is a ratio to the standard load, which each scenario measures anew. " +
+			"The *floor* is the cheapest consumer that deduplicates in Redis. It has no retries, metrics or error handling.",
+		measures: []measure{speed, cost, peak},
+		relative: true,
+		rows: []pageRow{
+			{"PostgreSQL", "stores", "PostgreSQL", programRabbitonce},
+			{"PostgreSQL with a million records", "stores", "PostgreSQL, 1,000,000 records", programRabbitonce},
+			{"MariaDB", "stores", "MariaDB", programRabbitonce},
+			{"a JSON template", "template", "", programRabbitonce},
+			{"a jq program", "jq", "", programRabbitonce},
+			{"batches of 100, with a concurrency of 4", "batch-instant", "", programRabbitonce},
+			{"a plain Go consumer in place of rabbitonce", "standard", "", programBaseline},
+			{"the floor in place of rabbitonce", "standard", "", programFloor},
+		},
+	},
+	{
+		title:    "Other work",
+		about:    "These loads cannot be compared with the standard one.",
+		measures: []measure{speed},
+		rows: []pageRow{
+			{"php-fpm that takes 10 ms a request, with a concurrency of 4", "batch-php", "", programSingly},
+			{"the same in batches of 100", "batch-php", "", programRabbitonce},
+			{"publishing, 16 requests at once", "publish", "", programRabbitonce},
+			{"an outbox in PostgreSQL, rows of 500 bytes", "outbox", "no delayed rows", programRabbitonce},
+		},
+	},
+	{
+		title:    "Delay",
+		about:    "While expired records are removed, the p99 varies tenfold from run to run.",
+		measures: []measure{medianLatency, tailLatency},
+		rows: []pageRow{
+			{"from publishing to the POST, at 100 messages a second", "batch-lone", "", programSingly},
+			{"the same with batches", "batch-lone", "", programRabbitonce},
+			{"from publishing to the POST, at 500 a second, while PostgreSQL removes expired records", "cleaning", "PostgreSQL", programRabbitonce},
+			{"from an outbox row's commit to its deletion", "outbox", "no delayed rows", programRabbitonce},
+			{"a call and its reply, with direct reply-to", "call", "direct", programRabbitonce},
+			{"the same with a plain Go consumer", "call", "direct", programBaseline},
+		},
+	},
+	{
+		title:    "Idle queues",
+		about:    "A replica keeps asking the store and the broker about a queue that is empty.",
+		measures: []measure{idleCPU, peak},
+		rows: []pageRow{
+			{"an empty queue", "idle", "", programRabbitonce},
+			{"200 empty queues", "idle-queues", "", programRabbitonce},
+		},
+	},
+	{
+		title:    "A distant store",
+		about:    "Each row names the round trip to [the store](sizing.md#a-slow-store). The bodies have 100 bytes.",
+		measures: []measure{speed},
+		rows: []pageRow{
+			{"Redis at 20 ms, concurrency 16", "round-trips", "Redis 20ms, 16 x 1", programRabbitonce},
+			{"Redis at 100 ms, concurrency 16", "round-trips", "Redis 100ms, 16 x 1", programRabbitonce},
+			{"Redis at 100 ms, 2 batches of 100", "round-trips", "Redis 100ms, 2 x 100", programRabbitonce},
+			{"PostgreSQL at 20 ms, concurrency 16", "round-trips", "PostgreSQL 20ms, 16 x 1", programRabbitonce},
+			{"PostgreSQL at 100 ms, concurrency 16", "round-trips", "PostgreSQL 100ms, 16 x 1", programRabbitonce},
+			{"PostgreSQL at 100 ms, 2 batches of 100", "round-trips", "PostgreSQL 100ms, 2 x 100", programRabbitonce},
+		},
+	},
+	{
+		title:    "Dead letters",
+		about:    "`dead-letters groups` reads the whole dead-letter queue.",
+		measures: []measure{commandTime, peak},
+		rows:     []pageRow{{"grouping 100,000", "dead-letters", "100,000", programRabbitonce}},
+	},
 }

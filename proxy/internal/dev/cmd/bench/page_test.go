@@ -48,7 +48,7 @@ func TestRecordKeepsOtherScenarios(t *testing.T) {
 	all := outcomes()
 	must.Succeed(t, record(folder, all))
 	anew := all[0]
-	anew.Machine = "64 cores"
+	anew.Machine, anew.Rounds = "64 cores", 1
 	failed := all[1]
 	failed.Machine, failed.failures = "broken", 1
 	must.Succeed(t, record(folder, []outcome{anew, failed}))
@@ -61,7 +61,9 @@ func TestRecordKeepsOtherScenarios(t *testing.T) {
 	must.Succeed(t, err)
 	must.Contain(t, string(text),
 		"# Benchmarks\n\n"+generatedBegin, generatedEnd+"\n\nThe end.\n", "on 64 cores", "on 2 cores, a CPU",
-		"| concurrency 64 | 1,200 | 1200.0 | 1200.0 | `standard` |", "200 queues | 3,000 |", "| an empty queue |  |  | 1000.0 |")
+		"| the standard load | 1,200 | 1200.0 | 1200.0 | a single run | `standard` |",
+		"| MariaDB | × 3.00 | × 3.00 | × 3.00 | median of 3 |", "| a jq program | × 1.10 |", "| an empty queue | 1000.0 | 1000.0 |")
+	must.Omit(t, string(text), "Inf", "NaN", "| 0") // a row without its control, or without a figure
 	must.Omit(t, string(text), "\nold\n", "broken", "growth-records")
 	for _, shown := range pageTables {
 		for _, row := range shown.rows {

@@ -19,10 +19,10 @@ func printOutcome(out io.Writer, sc scenario, o outcome) {
 	}
 }
 
-// printChange compares rabbitonce with the binary of -against, if that took part.
-func printChange(out io.Writer, sc scenario, rounds []round) {
+// printChange compares rabbitonce with a binary of -against.
+func printChange(out io.Writer, sc scenario, earlier program, rounds []round) {
 	for _, m := range sc.columns {
-		ratio := bound{measure: m}.over(programPrevious)
+		ratio := bound{measure: m}.over(earlier)
 		if values := ratio.values(rounds); len(values) > 0 {
 			_, _ = fmt.Fprintf(out, "  %-36s %22s   %s\n", ratio.title(), withSpread(values, ratio.format), direction(values))
 		}

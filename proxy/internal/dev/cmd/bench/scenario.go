@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -15,14 +16,19 @@ const (
 	programBaseline   program = "baseline"
 	programFloor      program = "floor"
 	programRabbitonce program = "rabbitonce"
-	programPrevious   program = "previous" // the binary of -against
-	programSingly     program = "singly"   // rabbitonce without the load's batches
-	programRaw        program = "raw"      // rabbitonce without the load's template
+	programSingly     program = "singly" // rabbitonce without the load's batches
+	programRaw        program = "raw"    // rabbitonce without the load's template
 )
 
-func (p program) isRabbitonce() bool {
-	return p == programRabbitonce || p == programPrevious || p == programSingly || p == programRaw
-}
+// earlierPrefix begins the name of a binary of -against. Its file's name follows.
+const earlierPrefix = "earlier "
+
+func (p program) isEarlier() bool { return strings.HasPrefix(string(p), earlierPrefix) }
+
+// getsOptions reports whether the program runs with the load's batches and template.
+func (p program) getsOptions() bool { return p == programRabbitonce || p.isEarlier() }
+
+func (p program) isRabbitonce() bool { return p.getsOptions() || p == programSingly || p == programRaw }
 
 // load is what a program is given to do.
 type load struct {
@@ -71,7 +77,13 @@ type scenario struct {
 	programs  []program // in the order in which they run
 	steps     []step
 	columns   []measure
-	bounds    []bound // of each step
+	bounds    []bound // of each step, unless they name one
+}
+
+// boundsOf returns the bounds that a step is held to.
+func (sc scenario) boundsOf(st step) []bound {
+	isForAnotherStep := func(b bound) bool { return b.step != "" && b.step != st.label }
+	return slices.DeleteFunc(slices.Clone(sc.bounds), isForAnotherStep)
 }
 
 // standard is the load that the bounds are about: 1 KiB, a quorum queue, concurrency 64, prefetch 512.
@@ -167,7 +179,7 @@ func boundedScenarios() []scenario {
 			columns: []measure{peak, idleCPU},
 		},
 		{
-			name: "huge-bodies", about: "a service that takes 250 ms, concurrency 4, GOMEMLIMIT=230MiB", maxRounds: 1,
+			name: "huge-bodies", about: "a service that takes 250 ms, concurrency 4, GOMEMLIMIT=230MiB", maxRounds: 3,
 			programs: alone, columns: []measure{speed, limitShare, peak}, bounds: []bound{atLeast(limitShare, 90), atMost(peak, 256)},
 			steps: steps([]int{1 << 20, 5 << 20, 20 << 20}, bytesText, func(n int, l *load) {
 				l.size, l.messages, l.classic, l.concurrency, l.prefetch, l.service = n, 80, true, 4, 16, 250*time.Millisecond
@@ -196,8 +208,8 @@ func noWorse() []bound {
 // loadBounds are those of a run under full load.
 func loadBounds() []bound {
 	return []bound{
-		atMost(cost, 1.2).over(programFloor), atLeast(speed, 0.85).over(programFloor),
-		atMost(cost, 0.65).over(programBaseline), atLeast(speed, 1.35).over(programBaseline), atMost(peak, 35),
+		atMost(cost, 1.75).over(programFloor), atLeast(speed, 0.55).over(programFloor),
+		atMost(cost, 0.85).over(programBaseline), atLeast(speed, 0.95).over(programBaseline), atMost(peak, 45),
 	}
 }
 

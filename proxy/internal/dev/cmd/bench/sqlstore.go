@@ -36,7 +36,7 @@ func storeScenarios() []scenario {
 		},
 		roundTripScenario(),
 		{
-			name: "cleaning", about: "500 messages a second for 20 seconds, while 1,000,000 expired records are removed", maxRounds: 1,
+			name: "cleaning", about: "500 messages a second for 20 seconds, while 1,000,000 expired records are removed", maxRounds: 3,
 			programs: alone, columns: []measure{medianLatency, tailLatency, cleaned},
 			bounds: []bound{atMost(tailLatency, 250), atLeast(cleaned, 50_000)},
 			steps: []step{

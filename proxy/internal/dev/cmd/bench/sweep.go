@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -25,25 +26,29 @@ func (s *session) measure(ctx context.Context, sc scenario) (outcome, error) {
 	if sc.maxRounds > 0 {
 		o.Rounds = min(o.Rounds, sc.maxRounds)
 	}
-	if s.against != "" {
-		sc.programs = append(slices.Clone(sc.programs), programPrevious)
-	}
+
+	earlier := slices.Sorted(maps.Keys(s.against))
+	compared := sc
+	compared.programs = slices.Concat(sc.programs, earlier)
+
 	for _, st := range sc.steps {
 		if err := s.preloadRecords(ctx, st.load.records); err != nil {
 			return o, err
 		}
-		rounds, failures, err := s.inTurn(ctx, sc, st, o.Rounds)
+		rounds, failures, err := s.inTurn(ctx, compared, st, o.Rounds)
 		if err != nil {
 			return o, err
 		}
 		o.failures += failures
 		o.Steps = append(o.Steps, summarize(sc, st, rounds)...)
-		for _, b := range sc.bounds {
+		for _, b := range sc.boundsOf(st) {
 			v := b.judge(rounds)
 			v.What = strings.TrimSpace(st.label + " " + v.What)
 			o.Verdicts = append(o.Verdicts, v)
 		}
-		printChange(s.out, sc, rounds)
+		for _, p := range earlier {
+			printChange(s.out, sc, p, rounds)
+		}
 	}
 	if err := s.forgetRecords(ctx); err != nil {
 		return o, err
@@ -62,7 +67,7 @@ func (s *session) inTurn(ctx context.Context, sc scenario, st step, count int) (
 			if ctx.Err() != nil {
 				return rounds, failures, ctx.Err()
 			}
-			place := fmt.Sprintf("  %2d %-10s %-8s", n+1, p, st.label)
+			place := fmt.Sprintf("  %2d %-16s %-8s", n+1, p, st.label)
 			if err != nil {
 				failures++
 				s.failed++

@@ -24,9 +24,8 @@ func jqScenario() scenario {
 	}
 }
 
-// templateSettings leave the binary of -against with raw bodies, because it may have no templates.
 func (r *run) templateSettings() map[string]string {
-	if r.load.template == "" || r.program != programRabbitonce {
+	if r.load.template == "" || !r.program.getsOptions() {
 		return nil
 	}
 	return map[string]string{"FORWARD_BODY": r.load.template}
