@@ -116,7 +116,7 @@ func (c *Config) loadQueues(env *environment) map[string]string {
 		c.Queues = append(c.Queues, queue)
 	}
 
-	shareTurns(c.Queues)
+	shareSemaphore(c.Queues)
 	return queueByPrefix
 }
 
