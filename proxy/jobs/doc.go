@@ -16,12 +16,8 @@
 // FORWARD_ON_UNKNOWN. A Tracker notices silence only to announce it (silence.go) and free the job's slot (outcome.go).
 // So if the service restarts together with this process, its dead jobs count as running until they fall silent.
 //
-// Jobs have these limits:
-//
-//   - If a request gets no answer, the service may still have started the job. So rabbitonce waits FORWARD_SILENCE
-//     longer before resending. The message counts towards FORWARD_WORK_CONCURRENCY until then.
-//   - If the queue has x-single-active-consumer, give rabbitonce the configure permission on the queue. Otherwise
-//     rabbitonce cannot see that argument, and jobs can start on standby replicas.
+// If a request gets no answer, the service may still have started the job. So rabbitonce waits FORWARD_SILENCE longer
+// before resending. The message counts towards FORWARD_WORK_CONCURRENCY until then.
 //
 // [Tracker.Run] owns all goroutines. See docs/4-options/long-work.md for the service's side.
 package jobs
