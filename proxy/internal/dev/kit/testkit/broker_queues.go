@@ -31,10 +31,23 @@ func (b *Broker) QueueCounts(ctx context.Context, queue string) (ready, unacknow
 }
 
 // deleteQueues is the Erlang expression for DeleteQueuesOf.
-const deleteQueues = `[rabbit_amqqueue:delete(Q, false, false, <<"guest">>) ||
+//
+// A queue that dead-letters at least once, as wait queues do, has a worker in the broker. If the queue is deleted while
+// that worker starts, the supervisor of all such workers ends for good, and every later test loses its wait queues. A
+// replica's last declaration may still be running, so this gives it a second, and then waits until each worker answers.
+const deleteQueues = `Queues = [Q ||
 		Q <- rabbit_amqqueue:list(<<"/">>),
 		{resource, _, queue, Name} <- [amqqueue:get_name(Q)],
 		string:prefix(<<Name/binary, ".">>, %s) =/= nomatch],
+	HasWorker = fun(Queue) -> lists:keymember(<<"x-dead-letter-strategy">>, 1, amqqueue:get_arguments(Queue)) end,
+	case lists:any(HasWorker, Queues) of
+		true ->
+			timer:sleep(1000),
+			catch [catch sys:get_state(Worker) || {_, Worker, _, _} <- supervisor:which_children(rabbit_fifo_dlx_sup)];
+		false ->
+			ok
+	end,
+	[rabbit_amqqueue:delete(Q, false, false, <<"guest">>) || Q <- Queues],
 	done.
 `
 

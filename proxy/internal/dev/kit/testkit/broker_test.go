@@ -58,8 +58,9 @@ func TestBroker(t *testing.T) {
 
 	t.Run("a queue is deleted with its wait queues, and no others", func(t *testing.T) {
 		stays := map[string]bool{"test.1": false, "test.1.wait.5s": false, "test.10": true, "my.test.1": true}
+		atLeastOnce := map[string]any{"x-dead-letter-exchange": "", "x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish"}
 		for queue := range stays {
-			must(t, client.DeclareQuorum(queue, nil))
+			must(t, client.DeclareQuorum(queue, atLeastOnce))
 		}
 
 		must(t, broker.DeleteQueuesOf(ctx, "test.1"))
