@@ -12,12 +12,17 @@ func repeatedAfterTakeover(s *Snapshot) *Notice {
 		return nil
 	}
 
+	prevention := "To prevent such repeats, set FORWARD_ON_UNKNOWN=deadletter."
+	if s.Batches != nil { // they exclude that setting
+		prevention = "To make such repeats harmless, let the service store each key with its work."
+	}
+
 	return &Notice{
 		What: "messages were sent again after a crash",
 		Meanwhile: "Their first requests had no recorded result, so the work may be done twice. " +
 			"The last was sent at " + Clock(*last) + ". This notice ends 15 minutes later.",
 		Remedy: "If the service stores each Idempotency-Key, do nothing. " +
 			`Otherwise search the log for "its replica crashed", and check those IDs in the service. ` +
-			"To prevent such repeats, set FORWARD_ON_UNKNOWN=deadletter.",
+			prevention,
 	}
 }
