@@ -41,13 +41,8 @@ func command(args []string, out *os.File) int {
 	return exitUsage
 }
 
-// longest bounds a run on a machine that is far too slow, or that hangs.
-const longest = 5 * time.Minute
-
 // demonstrate runs the demo; stop is called when its output is closed.
 func demonstrate(ctx context.Context, stop func(), out *os.File) int {
-	ctx, cancel := context.WithTimeoutCause(ctx, longest, fmt.Errorf("timed out after %v", longest))
-	defer cancel()
 	began := time.Now()
 	result, err := run(ctx, options{
 		brokerURL: os.Getenv("RABBITMQ_URL"), redisURL: os.Getenv("REDIS_URL"),

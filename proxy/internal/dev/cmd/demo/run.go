@@ -18,6 +18,9 @@ type options struct {
 	colored             bool
 }
 
+// longest bounds a run that hangs. It leaves out the first build, which alone can take that long on a slow machine.
+const longest = 5 * time.Minute
+
 // run is the whole demo. It leaves nothing running and returns rabbitonce's column of the table; an error, of which the
 // ends of the logs are printed, means that there is no table to trust.
 func run(ctx context.Context, o options) (result tally, err error) {
@@ -27,6 +30,10 @@ func run(ctx context.Context, o options) (result tally, err error) {
 		return tally{}, causeOf(ctx, err)
 	}
 	defer func() { err = withClose(err, servers.Close()) }()
+
+	ctx, cancel := context.WithTimeoutCause(ctx, longest, fmt.Errorf("timed out after %v", longest))
+	defer cancel()
+
 	s := &stage{options: o, printer: p, servers: servers}
 	defer func() { err = withClose(err, s.close()) }()
 	if err := s.play(ctx); err != nil {
