@@ -117,7 +117,7 @@ func repliesLost(p *testkit.FaultProxy, draw *rand.Rand) error {
 
 // within bounds what is asked of a server.
 func within() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.Background(), 2*time.Minute)
+	return context.WithTimeout(context.Background(), 5*time.Minute) // the kit gives the start of a broker alone three
 }
 
 // ctl runs a rabbitmqctl command.
