@@ -78,7 +78,7 @@ func TestAFailedPHPScriptIsNeverASuccess(t *testing.T) {
 // deliver gives each message one request. It wants the failing ones dead-lettered, and only the good ones done.
 func (s phpSetup) deliver(t *testing.T, transport string, failing, good []string) {
 	t.Helper()
-	d := fixture.Deploy(t, shared, nil)
+	d := deploy(t)
 	php := startPHP(t, transport, s.pool, s.script)
 
 	d.Publish(slices.Concat(failing, good)...)
@@ -126,7 +126,7 @@ func TestAPHPJobStartsOnlyIfItCanBeAccepted(t *testing.T) {
 		for buffering, reason := range map[string]string{"Off": "unknown-outcome", "On": "attempts-exhausted"} {
 			t.Run(transport+"/buffering-"+buffering, func(t *testing.T) {
 				t.Parallel()
-				d := fixture.Deploy(t, shared, nil)
+				d := deploy(t)
 				home := t.TempDir()
 				php := startPHP(t, transport, fmt.Sprintf("env[HOME] = %q\nphp_admin_value[output_buffering] = %s\n", home, buffering), script)
 

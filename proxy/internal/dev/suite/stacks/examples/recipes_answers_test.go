@@ -31,7 +31,7 @@ func (r *recipe) newQueue(t *testing.T) *recipeQueue {
 	env["RETRY_MAX_ATTEMPTS"] = "1"
 	env["FORWARD_BRAKE_AFTER"] = "0"
 	env["DEDUP_MODE"] = "observe" // duplicates and messages without an ID reach the inbox
-	return &recipeQueue{fixture.Deploy(t, shared, nil), r, env}
+	return &recipeQueue{deploy(t), r, env}
 }
 
 // run runs a subtest with a new queue and empty tables.

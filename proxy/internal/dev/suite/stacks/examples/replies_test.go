@@ -28,7 +28,7 @@ func TestCallersGetTheAnswer(t *testing.T) {
 		t.Run(transport, func(t *testing.T) {
 			php := startPHP(t, transport, "", script)
 			_, url := php.urls(php.addr)
-			d := fixture.Deploy(t, shared, nil)
+			d := deploy(t)
 			d.Start(settings, fixture.Env{"FORWARD_URL": url})
 
 			for name, argv := range map[string][]string{

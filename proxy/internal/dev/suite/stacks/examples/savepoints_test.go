@@ -153,7 +153,7 @@ func (b batchInbox) rejectsANullKey(t *testing.T) {
 
 func (b batchInbox) keepsGoodMessagesInTheirBatch(t *testing.T) {
 	b.empty(t)
-	d := fixture.Deploy(t, shared, nil)
+	d := deploy(t)
 	ids := fixture.IDs("order", 200)
 	bad := []string{ids[120], ids[170], ids[20], ids[70]}
 	var good []string

@@ -14,7 +14,7 @@ import (
 
 // TestSymfony sends messages, health checks, lookups and a dry request through Symfony's router. php-fpm is down at first.
 func TestSymfony(t *testing.T) {
-	d := fixture.Deploy(t, shared, nil)
+	d := deploy(t)
 	source := t.TempDir()
 	d.Must(os.CopyFS(source, os.DirFS("testdata/symfony")))
 	php := startService(t, language{"symfony", runCurrentFPM}, source, nil, "symfony")
