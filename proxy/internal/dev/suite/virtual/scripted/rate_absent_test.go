@@ -28,8 +28,12 @@ func TestWithoutARateAGoodMessageHardlyWaitsBehindRejections(t *testing.T) {
 			w.Script("invalid-2", world.Reply{Status: http.StatusUnprocessableEntity})
 			w.HandleGet(world.Always(c.health))
 
+			// Messages that arrive together reach the worker in any order.
 			published := time.Now()
-			w.Publish("invalid-1", "invalid-2", "good")
+			w.Publish("invalid-1", "invalid-2")
+			time.Sleep(100 * time.Millisecond)
+
+			w.Publish("good")
 			time.Sleep(3 * time.Minute)
 
 			w.HandleGet(nil)
