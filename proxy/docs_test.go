@@ -135,6 +135,16 @@ var selfExplanatoryLines = []string{
 	"shutdown requested by POST /quit",
 }
 
+func TestSelfExplanatoryLinesAreLogged(t *testing.T) {
+	source := productSource(t)
+
+	for _, line := range selfExplanatoryLines {
+		if !strings.Contains(source, `"`+line+`"`) {
+			t.Errorf("nothing logs %q: remove it from selfExplanatoryLines", line)
+		}
+	}
+}
+
 // linesWithoutNeedOfARow returns the messages that explain themselves, or have a hint and are no errors.
 func linesWithoutNeedOfARow(t *testing.T) []string {
 	t.Helper()
