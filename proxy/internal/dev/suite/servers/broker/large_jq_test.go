@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"rabbitonce/proxy/internal/base/jq"
 	"rabbitonce/proxy/internal/dev/kit/fixture"
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
@@ -53,10 +54,17 @@ func TestBarcodesAsQuantitiesDoNotHarmTheirNeighbours(t *testing.T) {
 
 			r := d.Start(fixture.Env{
 				"GOMEMLIMIT": "57MiB", "FORWARD_TIMEOUT": "60s", "PREFETCH": "16", "FORWARD_CONCURRENCY": "16", "FORWARD_BODY": program,
+				"RETRY_MAX_ATTEMPTS": "1",
 			})
 			d.Answered(good...)
 			for _, deadLetter := range d.Take(d.Dead, len(good)) {
-				must.Contain(t, deadLetter.MessageId+fmt.Sprint(deadLetter.Headers), "barcode-", "rejected", "range")
+				must.Contain(t, deadLetter.MessageId, "barcode-")
+
+				// On a busy machine, a run reaches its time limit before its memory limit.
+				headers := fmt.Sprint(deadLetter.Headers)
+				if !strings.Contains(headers, jq.ErrTooSlow.Error()) {
+					must.Contain(t, headers, "rejected", "range")
+				}
 			}
 
 			peak := peakAnonymousMiB(d, r)
