@@ -117,8 +117,11 @@ func repliesLost(p *testkit.FaultProxy, draw *rand.Rand) error {
 
 // within bounds what is asked of a server.
 func within() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.Background(), 5*time.Minute) // the kit gives the start of a broker alone three
+	return context.WithTimeout(context.Background(), 2*time.Minute)
 }
+
+// brokerRestartTimeout exceeds the three minutes that the kit gives a broker's start alone.
+const brokerRestartTimeout = 5 * time.Minute
 
 // ctl runs a rabbitmqctl command.
 func (s *stage) ctl(args ...string) error {
@@ -140,12 +143,12 @@ func (s *stage) noAlarm() error { return s.ctl("set_vm_memory_high_watermark", "
 func serverKinds() []kind {
 	return []kind{
 		{name: "broker restarted", part: check.PartBroker, hit: func(s *stage, _ *replica, _ *rand.Rand) error {
-			ctx, cancel := within()
+			ctx, cancel := context.WithTimeout(context.Background(), brokerRestartTimeout)
 			defer cancel()
 			return s.servers.Broker.Restart(ctx)
 		}},
 		{name: "broker kill -9", part: check.PartBroker, hit: func(s *stage, _ *replica, draw *rand.Rand) error {
-			ctx, cancel := within()
+			ctx, cancel := context.WithTimeout(context.Background(), brokerRestartTimeout)
 			defer cancel()
 			err := s.servers.Broker.Kill()
 			time.Sleep(between(draw, 0, time.Second))
