@@ -19,7 +19,10 @@ func TestAnIdleReplicaGetsWaitingWork(t *testing.T) {
 	world.Run(t, options, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Accept))
 		busy := w.Start("busy")
-		w.Publish(append([]string{"long"}, world.IDs("short", 6)...)...)
+		w.Publish("long")
+		w.AwaitRequest("long", 1)
+
+		w.Publish(world.IDs("short", 6)...)
 		w.Until(time.Minute)
 		w.WantQueue(world.Queue, 0, 6)
 		joined := w.Start("joined")

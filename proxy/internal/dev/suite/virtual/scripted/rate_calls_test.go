@@ -269,7 +269,9 @@ func TestAMessageAwaitsItsTurnAfterACheckWithoutAClaim(t *testing.T) {
 			w.Publish("a", "b", "c")
 			time.Sleep(5 * time.Second)
 			w.Want("calls", callCount(w)-before, 1)
-			w.Want("the record", w.Record("a"), dedup.Record{})
+			for _, id := range []string{"a", "b", "c"} {
+				w.Want("the record of "+id, w.Record(id), dedup.Record{})
+			}
 
 			r.Kill()
 			w.Start("second", "FORWARD_RATE=1")

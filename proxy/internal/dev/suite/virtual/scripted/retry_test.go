@@ -117,7 +117,10 @@ func TestAConnectionThatBreaksInARequestIsAnUnknownOutcome(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Hang: true}, world.Reply{Drop: true}, world.Reply{})
 		w.Start("first", "FORWARD_CONCURRENCY=1")
-		w.Publish("warm", "a")
+		w.Publish("warm")
+		w.AwaitRequest("warm", 1)
+
+		w.Publish("a")
 		time.Sleep(time.Second)
 		w.SetDown(world.ServiceAddress, true) // resets the connection
 		w.SetDown(world.ServiceAddress, false)
