@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"runtime"
-	"runtime/debug"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -24,7 +23,7 @@ import (
 func TestNothingIsLostUnannounced(t *testing.T) {
 	useSample(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // a second core only adds wake-ups
-	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	collectLessOften(t)
 	testseed.Check(t, func(rt *rapid.T) {
 		s := drawScenario(rt)
 		var problems []string
