@@ -115,7 +115,12 @@ func (p *peers) judgeYielding(check peerCheck) {
 
 	wasAway := !check.hasSession && !previous.hasSession // so this replica has taken no message between the checks
 	if wasAway && check.others <= 0 {
-		p.standbyFailedAt = time.Now()
+		p.believe(false)
+
+		// A standby that did take over may be back in a moment, as when it replaces its consumer after its own brake.
+		if previous.others <= 0 {
+			p.standbyFailedAt = time.Now()
+		}
 	}
 
 	othersTookSome := wasAway && check.ready < previous.ready

@@ -218,6 +218,29 @@ func TestABrakedReplicaHandsBackToAStandbyThatWasRepaired(t *testing.T) {
 	})
 }
 
+func TestABrakedReplicaHandsOverAgainAfterItsStandbyWasBrieflyAway(t *testing.T) {
+	world.Run(t, withSingleActiveConsumer(), func(_ *testing.T, w *world.World) {
+		breakServiceOf(w, "broken")
+		w.Start("broken")
+		time.Sleep(time.Second)
+
+		standby := w.Start("standby")
+		w.Publish(world.IDs("early", 10)...)
+		w.Await("the standby to take over", func() bool { return countSuccesses(w) > 0 })
+		time.Sleep(2 * time.Second)
+
+		standby.Command("pause", world.Queue)
+		time.Sleep(1500 * time.Millisecond)
+		w.Want("consumers while the standby is away", w.Broker.Consumers(world.Queue), 1)
+
+		standby.Command("resume", world.Queue)
+		w.Publish(world.IDs("late", 10)...)
+		time.Sleep(time.Minute)
+		w.Want("successes", countSuccesses(w), 20)
+		w.WantFinished()
+	})
+}
+
 func TestABrakedReplicaComesBackIfItsStandbyWasKilled(t *testing.T) {
 	world.Run(t, withSingleActiveConsumer(), func(t *testing.T, w *world.World) {
 		breakServiceOf(w, "broken")
