@@ -71,6 +71,7 @@ type peers struct {
 	helpedAt        time.Time // when yielding last kept no message waiting in vain
 	programFailedAt time.Time // when another program last left the messages in the queue
 	standbyFailedAt time.Time // when a listed standby last turned out to be none
+	standbyLeftAt   time.Time // when a standby last took over and then left
 }
 
 // isCheckDue spares the servers while the replica neither relies on another consumer nor has just seen one.
@@ -115,12 +116,7 @@ func (p *peers) judgeYielding(check peerCheck) {
 
 	wasAway := !check.hasSession && !previous.hasSession // so this replica has taken no message between the checks
 	if wasAway && check.others <= 0 {
-		p.believe(false)
-
-		// A standby that did take over may be back in a moment, as when it replaces its consumer after its own brake.
-		if previous.others <= 0 {
-			p.standbyFailedAt = time.Now()
-		}
+		p.noteMissingStandby(previous.others > 0)
 	}
 
 	othersTookSome := wasAway && check.ready < previous.ready
@@ -132,6 +128,19 @@ func (p *peers) judgeYielding(check peerCheck) {
 		p.programFailedAt = time.Now()
 		p.believe(false)
 	}
+}
+
+// noteMissingStandby ends the yielding. A standby that had taken over may be back in a moment, as when it replaces its
+// consumer after its own brake. It gets only one more chance, because each yield returns the deliveries.
+func (p *peers) noteMissingStandby(hadTakenOver bool) {
+	p.believe(false)
+
+	if hadTakenOver && time.Since(p.standbyLeftAt) >= distrustTime {
+		p.standbyLeftAt = time.Now()
+		return
+	}
+
+	p.standbyFailedAt = time.Now()
 }
 
 func (p *peers) believe(working bool) {

@@ -37,3 +37,38 @@ func TestWhichPeersWork(t *testing.T) {
 		})
 	}
 }
+
+func TestAStandbyThatLeavesGetsOneMoreChance(t *testing.T) {
+	for name, c := range map[string]struct {
+		yields [][]int // the broker's counts of other consumers during each
+		want   bool
+	}{
+		"it never takes over":  {[][]int{{0, 0}}, false},
+		"it leaves once":       {[][]int{{1, 0}}, true},
+		"it leaves twice":      {[][]int{{1, 0}, {1, 0}}, false},
+		"it leaves, as killed": {[][]int{{1, 0}, {0, 0}}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var p peers
+			listsStandby := func() (replicas.Consumers, bool) { return replicas.Consumers{Healthy: 1}, true }
+			consume := func() {
+				for range checksToBelieve {
+					p.update(peerCheck{hidesStandbys: true, hasSession: true}, listsStandby)
+				}
+			}
+
+			for _, counts := range c.yields {
+				consume()
+				must.Equal(t, "working before the yield", true, p.working)
+
+				for _, others := range counts {
+					p.update(peerCheck{hidesStandbys: true, isYielding: true, others: others}, listsStandby)
+				}
+				must.Equal(t, "working without a consumer", false, p.working)
+			}
+
+			consume()
+			must.Equal(t, "working at the end", c.want, p.working)
+		})
+	}
+}
