@@ -20,6 +20,7 @@ var released = []string{
 	"acde830e54e72bfd5b2b5383f1ea9b257597ebf6",
 	"3019844e99bbde7298ce59a547836c1d1eb52159",
 	"4815386195fe42c9a5ddb1ad8b993aca699f7d3d",
+	"0d9ea1b9c303d2e3074ead294cdfbecf3becb9a8",
 }
 
 func TestReleasedAPIStillCompiles(t *testing.T) {
