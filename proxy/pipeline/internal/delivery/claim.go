@@ -150,15 +150,16 @@ func (c *claimer) request() dedup.ClaimRequest {
 func (c *claimer) claimOnce() (Decision, error) {
 	a := c.attempt
 
-	if err := c.sendClaim(); err != nil {
+	if err := c.sendClaim(c.request()); err != nil {
+		return Decision{}, err
+	}
+	if err := c.completeForSearch(); err != nil {
 		return Decision{}, err
 	}
 	if err := c.applyTombstone(); err != nil {
 		return Decision{}, err
 	}
-	if err := c.readRejections(); err != nil {
-		return Decision{}, err
-	}
+
 	c.compareKind()
 	c.noteDoubt()
 
@@ -172,20 +173,23 @@ func (c *claimer) claimOnce() (Decision, error) {
 	return decision, nil
 }
 
-// sendClaim sets the attempt's Claim to the store's answer. A correction claims twice: see correction.go.
-func (c *claimer) sendClaim() (err error) {
+// sendClaim sets the attempt's Claim to the store's answer.
+func (c *claimer) sendClaim(request dedup.ClaimRequest) (err error) {
 	a := c.attempt
-	records := a.deliverer.Records
-	request := c.request()
+	a.Claim, err = a.deliverer.Records.claim(a.AbortCtx, request, a.RequestShare)
+	return err
+}
 
-	a.Claim, err = records.claim(a.AbortCtx, request, a.RequestShare)
-	if err != nil || !c.foundOwnDeadRecord() {
-		return err
+// completeForSearch adds to a claim what only a queue with a search needs.
+func (c *claimer) completeForSearch() error {
+	if !c.attempt.deliverer.Cfg.Forward.Searches() {
+		return nil
 	}
 
-	request.Compare = false
-	a.Claim, err = records.claim(a.AbortCtx, request, a.RequestShare)
-	return err
+	if err := c.reopenForCorrection(); err != nil {
+		return err
+	}
+	return c.readRejections()
 }
 
 // awaitStore handles a claim that failed with claimErr, usually by waiting until the store is up again. It returns nil

@@ -15,13 +15,24 @@ import (
 var errOriginalFound = errors.New("the correction was not saved, because the search has found the original's work: " +
 	"correct it in the service, then mark this as done")
 
+// reopenForCorrection claims again without comparing the bodies, if the claim has found the correction's own dead record.
+func (c *claimer) reopenForCorrection() error {
+	if !c.foundOwnDeadRecord() {
+		return nil
+	}
+
+	request := c.request()
+	request.Compare = false
+	return c.sendClaim(request)
+}
+
 // foundOwnDeadRecord reports whether the message is a correction, and conflicts only with its own dead letter.
 func (c *claimer) foundOwnDeadRecord() bool {
 	a := c.attempt
 	record := a.Claim.Record
 
 	isOwnDeadRecord := record.State == dedup.StateDead && record.DeadID == a.Message.DeadID()
-	return a.Claim.Verdict == dedup.Conflict && isOwnDeadRecord && a.Message.IsCorrection() && a.deliverer.Cfg.Forward.Searches()
+	return a.Claim.Verdict == dedup.Conflict && isOwnDeadRecord && a.Message.IsCorrection()
 }
 
 // findsOnlyOriginal reports whether the message is a correction none of whose own requests can have done the work. Work

@@ -13,7 +13,8 @@
 // The side paths are:
 //
 //   - deadletter.go: a message that is given up. To add a reason for that, see dedup/reason.go.
-//   - timeout_and_lookup.go: a request with an unknown outcome.
+//   - unknown.go: a request with an unknown outcome.
+//   - lookup.go: asking the service about such a request. A search adds slowrequest.go, doubtful.go and correction.go.
 //   - interrupted.go: a shutdown, a pause or a lost session.
 //   - tombstone.go and lostrecord.go: a copy whose record is gone.
 //   - outages.go and extra_attempt.go: a service that is down behind a proxy.

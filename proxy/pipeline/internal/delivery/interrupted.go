@@ -16,7 +16,7 @@ import (
 // drainCtx:
 //
 //   - A request in flight continues, and its outcome is recorded. A success is acked if the session is still open.
-//   - At shutdown, abortCtx finally cuts that request off. Its outcome is recorded as unknown (timeout_and_lookup.go).
+//   - At shutdown, abortCtx finally cuts that request off. Its outcome is recorded as unknown (unknown.go).
 //   - A claim under which nothing was sent is released, so it uses up no attempt.
 //   - A dead letter that is being published gets two more seconds for its confirm. Without a confirm, the message's
 //     next consumer publishes the dead letter.

@@ -1,0 +1,47 @@
+package delivery
+
+import (
+	"rabbitonce/dedup"
+	"rabbitonce/forward"
+)
+
+// A request has no complete answer if it exceeds FORWARD_TIMEOUT, loses its connection or its lease, gets a 502 or 504,
+// or is cut off at shutdown. The service may have done the work, so the outcome is unknown, not failed. It is logged as
+// a warning, recorded, and counted as an attempt and towards the brake. Then FORWARD_ON_UNKNOWN applies:
+//
+//   - retry, the default: POST again with Delivery-Outcome-Unknown: true. Past FORWARD_UNKNOWN_MAX, RETRY_MAX_ATTEMPTS
+//     or RETRY_MAX_AGE the message is dead-lettered instead.
+//   - deadletter: dead-letter at once. The record is kept, so no duplicate is POSTed either.
+//   - lookup, table: the next attempt asks the Resolver first (lookup.run). A message without a claim is dead-lettered.
+//
+// The next attempt starts after a step of RETRY_BACKOFF, and never before the deadline of the earlier request
+// (retry/delay.go), or later if that was slow (slowrequest.go). After a crash the next claim finds the expired lease, and
+// decideGranted applies the same policy.
+// With long work every unknown outcome is handled like a crash, after FORWARD_SILENCE.
+
+// decideUnknown decides whether a request with an unknown outcome is followed by another attempt or by a dead letter.
+// The record already counts this attempt, but not its outcome.
+func decideUnknown(record dedup.Record, tooOld bool, r rules) Decision {
+	if r.exemptsUnknown(record) && !tooOld {
+		// The outcome may be due to an outage, so it is recorded as a deferral and uses up no attempt.
+		earlierRetries := record.Deferred + r.neverExempt() // those were not recorded as deferrals
+		backoffStep := earlierRetries + 1
+		decision := retryAfter(dedup.WaitUnknown, r.retry.Backoff.Step(backoffStep))
+		decision.Exempt = true
+		return decision
+	}
+
+	if r.onUnknown == forward.UnknownDeadLetter {
+		return deadLetterFor(dedup.ReasonUnknownOutcome)
+	}
+
+	getsExtraAttempt := r.cause == CauseOtherPage // a page has answered in the service's place: see extra_attempt.go
+	lastAttempt := countedAttempts(record) >= r.retry.MaxAttempts && !getsExtraAttempt
+	tooManyUnknown := record.Unknown+1 > r.unknownMax // including this outcome
+	limitReached := tooManyUnknown || lastAttempt || tooOld
+	if limitReached && !r.onUnknown.Asks() { // a resolver is asked even past the limits
+		return deadLetterFor(dedup.ReasonUnknownOutcome)
+	}
+
+	return retryAfter(dedup.WaitUnknown, r.retry.Backoff.Step(countedAttempts(record)))
+}
