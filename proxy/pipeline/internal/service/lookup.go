@@ -2,17 +2,37 @@ package service
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"rabbitonce/forward"
 )
 
+var errAnswerChanged = errors.New("the lookup has given two different answers for this message")
+
 // Lookup asks whether the work for an ID was done. The finding is NotKnown if something other than the service may have
 // answered.
 //
+// Under FORWARD_RATE the controls can be seconds away, and a short fault fits between them. So the ID is looked up once
+// more after the last control: one fault cannot falsify both answers and spare the control between them.
+func (s *Service) Lookup(ctx context.Context, id string) (forward.Finding, error) {
+	finding, err := s.lookUpWithControls(ctx, id)
+	if err != nil || s.cfg.Forward.Rate == 0 {
+		return finding, err
+	}
+
+	second, err := s.Transport.Lookup(ctx, id)
+	if err == nil && second != finding {
+		return forward.NotKnown, errAnswerChanged
+	}
+	return second, err
+}
+
+// lookUpWithControls looks an ID up once.
+//
 // A login page answers "done" for every ID. So that finding counts only if two control lookups of made-up IDs, one
 // before it and one after it, get 404. One control is not enough: the page may appear or vanish between two requests.
-func (s *Service) Lookup(ctx context.Context, id string) (forward.Finding, error) {
+func (s *Service) lookUpWithControls(ctx context.Context, id string) (forward.Finding, error) {
 	controlErr := s.Transport.ProbeLookup(ctx, UnknownID()) // matters only if the finding is "done"
 
 	finding, err := s.Transport.Lookup(ctx, id)

@@ -125,3 +125,29 @@ func TestAPageThatAnswersLookupsEndsNoJob(t *testing.T) {
 		wantJobsSettled(w)
 	})
 }
+
+func TestAPageThatFitsBetweenTheControlsOfASlowRateDecidesNothing(t *testing.T) {
+	for name, c := range map[string]struct {
+		lookups  []world.Reply
+		requests int
+	}{
+		"200 for missing work": {repliesWith(200, 404), 2},
+		"404 for saved work":   {repliesWith(404, 200), 1},
+	} {
+		world.RunCase(t, name, askingTheService, func(_ *testing.T, w *world.World) {
+			var requests atomic.Int32
+			w.Handle(func(r world.Request) world.Reply {
+				requests.Add(1)
+				return world.Reply{Drop: r.Earlier == 0}
+			})
+			w.ScriptLookup("a", c.lookups...)
+
+			w.Start("first", "FORWARD_RATE=0.5", "FORWARD_HEALTH_PATH=/health")
+			w.Publish("a")
+			time.Sleep(2 * time.Minute)
+
+			w.Want("requests", int(requests.Load()), c.requests)
+			w.WantFinished()
+		})
+	}
+}
