@@ -41,7 +41,7 @@ func Build(ctx context.Context, queue *config.Queue, request *forward.Request) (
 
 	body, err := client.PreviewBody(ctx, request)
 	if err != nil {
-		return built, deadLettered(err)
+		return built, explainUnsent(err)
 	}
 
 	built.Body = body

@@ -33,7 +33,7 @@ func Of(ctx context.Context, queue *config.Queue, sample id.Envelope) (Result, e
 
 	content, _, err := queue.Body.Extract(sample.Body, "", queue.Forward.ContentType)
 	if err != nil {
-		return Result{}, deadLettered(err)
+		return Result{}, explainUnsent(err)
 	}
 
 	built, err := Build(ctx, queue, &forward.Request{
@@ -57,8 +57,12 @@ func Of(ctx context.Context, queue *config.Queue, sample id.Envelope) (Result, e
 	return Result{Body: string(maskSecretFields(built.Body)), NullPaths: NullPaths(built.Body), Warnings: warnings, HasID: hasID}, nil
 }
 
-// deadLettered gives a program's error with the sample's values, unless it speaks of a field whose value the body would hide.
-func deadLettered(cause error) error {
+// explainUnsent gives a program's error with the sample's values, unless it speaks of a field whose value the body would hide.
+func explainUnsent(cause error) error {
+	if errors.Is(cause, jq.ErrTooSlow) {
+		return fmt.Errorf("the attempt would fail without a request, and be retried: %w", cause)
+	}
+
 	failure, hasDetail := errors.AsType[*jq.Error](cause)
 	if hasDetail && !namesSecret(failure.Detail) {
 		cause = errors.New("FORWARD_BODY: " + failure.Detail)

@@ -106,7 +106,7 @@ func (s *Sender) send(post Post, attemptNumber int, outcomeUnknown bool) forward
 		request.KeepAnswer = d.Completer.hasCaller(a.Message)
 		result = post(a.AbortCtx, a.Message, request)
 		s.answer = result.Answer
-		s.took = time.Since(began)
+		s.took = result.Elapsed
 	}
 
 	cause := d.Outages.Explain(a.DrainCtx, result, began)
