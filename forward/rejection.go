@@ -24,7 +24,7 @@ const (
 
 // reviewRejection turns a rejection by status into a failure if the request's login has ended.
 func (p *post) reviewRejection(ctx context.Context, result *Result) {
-	isBeyondDoubt := p.outcomeRequested || result.Status == http.StatusPaymentRequired
+	isBeyondDoubt := result.Requested != Unknown || result.Status == http.StatusPaymentRequired
 	if result.Outcome != Reject || isBeyondDoubt || p.client.health == nil {
 		return
 	}
@@ -42,7 +42,7 @@ func (p *post) reviewRejection(ctx context.Context, result *Result) {
 // reviewSuccess lets an error status count as done only if its session then passes the health check. FORWARD_STATUS_DONE
 // may list 404 for a deletion, which is also how some services answer an ended session.
 func (p *post) reviewSuccess(ctx context.Context, result *Result) {
-	if p.client.sessions == nil || result.Outcome != Done || result.Status < http.StatusBadRequest || p.outcomeRequested {
+	if p.client.sessions == nil || result.Outcome != Done || result.Status < http.StatusBadRequest || result.Requested != Unknown {
 		return
 	}
 

@@ -164,6 +164,8 @@ class Handler(BaseHTTPRequestHandler):
 
         body = text.encode()
         self.send_response(status)
+        if status == 503:  # without this header, a slow 503 could be a gateway's, and the work could go on
+            self.send_header("Delivery-Action", "defer")
         self.send_header("Content-Type", "text/plain; charset=utf-8")
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()

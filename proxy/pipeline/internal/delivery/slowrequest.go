@@ -36,6 +36,10 @@ func (d *Deliverer) extraWait() time.Duration {
 
 // mayCommitLate reports whether the attempt's request was slow, and a search can find what it commits later.
 func (a *Attempt) mayCommitLate(result forward.Result) bool {
+	if result.Outcome != forward.Unknown && result.Outcome == result.Requested {
+		return false // no gateway writes Delivery-Action, so the service has ended its work
+	}
+
 	wasSlow := a.Sender.took >= slowRequest || errors.Is(result.Err, forward.ErrTimeout)
 	return wasSlow && a.deliverer.extraWait() > 0
 }

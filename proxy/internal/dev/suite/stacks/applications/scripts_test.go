@@ -72,7 +72,8 @@ func TestAdapter(t *testing.T) {
 		must.Succeed(t, s.server.Kill())
 		deadline := "Delivery-Deadline: " + time.Now().Add(time.Hour).Format(time.RFC3339)
 
-		must.Contain(t, s.askScript(t, "--header", deadline, "--json", s.sample), "status 503", "the products cannot be read")
+		deferral := s.askScript(t, "--include", "--header", deadline, "--json", s.sample)
+		must.Contain(t, deferral, "status 503", "Delivery-Action: defer", "the products cannot be read")
 		must.Contain(t, s.askScript(t), "status 503", "the sales cannot be read")
 	})
 }
