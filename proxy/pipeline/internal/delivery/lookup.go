@@ -45,6 +45,9 @@ func (l *lookup) run() message.Next {
 	}
 	a.deliverer.Log.Debug("looked up", "id", a.Message.LogID(), "finding", finding.String(), "error", answer.ErrText(err))
 
+	if errors.Is(err, search.ErrBlocksWitness) {
+		return a.Recorder.deadLetter(dedup.ReasonUnknownOutcome, nil) // with the last answer, which says what is invalid
+	}
 	if errors.Is(err, ErrUnresolvable) {
 		unsent := forward.Result{Outcome: forward.Reject, Err: err}
 		return a.Recorder.deadLetter(dedup.ReasonUnknownOutcome, &unsent)
@@ -116,6 +119,8 @@ func (l *lookup) ask() (forward.Finding, error) {
 
 // resolve puts a question to the resolver, and notes what the service has answered.
 func (l *lookup) resolve(ctx context.Context, question Question) (forward.Finding, error) {
+	question.Rejected = l.attempt.rejections.count > 0
+
 	finding, err := l.attempt.deliverer.Resolver.Resolve(ctx, l.attempt.DrainCtx, question)
 	l.foundNothing = finding == forward.NeverDone && err == nil
 	return finding, err

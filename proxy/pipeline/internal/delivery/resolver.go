@@ -32,4 +32,5 @@ type Question struct {
 	Record      dedup.Record
 	Requests    int   // how many requests of the record the question covers, from the first
 	SilentSince int64 // in Unix milliseconds; changes when a job reports again
+	Rejected    bool  // the latest request ended with a doubtful rejection
 }

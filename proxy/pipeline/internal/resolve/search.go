@@ -31,9 +31,15 @@ func (s Search) Resolve(ctx, drainCtx context.Context, question delivery.Questio
 		return leaveToOperator(question, err)
 	}
 
-	outcome := search.Outcome{Key: m.Key, DeadID: m.DeadID(), Requests: question.Requests, Unknown: question.Record.Unknown}
+	outcome := search.Outcome{
+		Key:      m.Key,
+		DeadID:   m.DeadID(),
+		Requests: question.Requests,
+		Unknown:  question.Record.Unknown,
+		Rejected: question.Rejected,
+	}
 	finding, err := s.Resolver.Resolve(ctx, request, outcome)
-	if errors.Is(err, search.ErrUnsearchable) {
+	if errors.Is(err, search.ErrUnsearchable) || errors.Is(err, search.ErrBlocksWitness) {
 		return leaveToOperator(question, err)
 	}
 	return finding, err

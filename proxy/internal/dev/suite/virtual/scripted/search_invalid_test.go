@@ -413,3 +413,33 @@ func TestACorrectionAfterAnUnknownOutcome(t *testing.T) {
 		w.WantText("the edit", correct(w, nil, "--yes").Stderr, "may have processed the original body")
 	})
 }
+
+func TestAnInvalidFirstOrderDoesNotStopAnOrderedQueue(t *testing.T) {
+	for name, c := range map[string]struct {
+		firstReply world.Reply
+		copies     int
+	}{
+		"rejected twice":          {soap.refusal, 1},
+		"published twice":         {soap.refusal, 2},
+		"after a gateway's error": {world.Reply{Status: http.StatusBadGateway}, 1},
+	} {
+		runSearch(t, name, func(w *world.World, app *searchApp) {
+			w.Start("first", slices.Concat(atDefaultTimes, soap.settings, []string{"ORDERING=queue"})...)
+			w.Script("bad", c.firstReply, soap.refusal)
+			w.Publish(slices.Repeat([]string{"bad"}, c.copies)...)
+			w.Publish("good")
+			time.Sleep(140 * time.Second)
+
+			app.wantItems("good", 1)
+			w.WantLogged(0, untrustedSearch)
+			w.WantFinished(slices.Repeat([]string{"bad unknown-outcome"}, c.copies)...)
+
+			for _, name := range deadLetterNames(w) {
+				w.WantText("the dead letter", w.Command("dead-letters", "show", world.Queue, name).Stdout, invalidCause)
+				w.Command("dead-letters", "retry", world.Queue, name)
+			}
+			time.Sleep(140 * time.Second)
+			wantCorrected(w)
+		})
+	}
+}
