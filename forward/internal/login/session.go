@@ -69,3 +69,6 @@ func (s *Session) renewWithin(delay time.Duration) {
 		s.renewAt = at
 	}
 }
+
+// HasLifetime reports whether the login's answer has said when the session ends.
+func (s *Session) HasLifetime() bool { return !s.endAt.IsZero() }

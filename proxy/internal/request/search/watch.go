@@ -21,6 +21,8 @@ const (
 	// Some services allow only a thousand calls a day.
 	busyInterval  = 10 * time.Second
 	quietInterval = time.Hour
+	// keepAliveInterval replaces quietInterval if the session may end when idle: after 20 minutes in IIS, and 24 in PHP.
+	keepAliveInterval = 10 * time.Minute
 	// A fault that lasts is tested after a tenth of its age, and at least each faultInterval.
 	testsPerFaultAge = 10
 	faultInterval    = 10 * time.Minute
@@ -132,6 +134,8 @@ func (r *Resolver) testInterval() time.Duration {
 		pause = min(unchangedFor/testsPerFaultAge, faultInterval)
 	case hasNews:
 		pause = busyInterval
+	case r.opts.Client.SessionMayIdleOut():
+		pause = keepAliveInterval
 	}
 
 	allowedByRate := intervalsPerTest * r.opts.Pacer.Interval()
