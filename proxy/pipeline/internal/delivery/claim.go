@@ -242,8 +242,8 @@ func (c *claimer) admit(step Step, heldLease *dedup.Lease) error {
 	if err := a.slot.Admit(a.DrainCtx); err != nil {
 		return err
 	}
-	if step == StepLookup { // a held retry would otherwise be looked up at each return
-		return a.Sender.checkHeld(a.Claim.Record, age(a.Claim))
+	if step == StepLookup {
+		return a.lookup.admit()
 	}
 	return a.Sender.admit(a.Claim.Record, age(a.Claim), a.rules())
 }

@@ -27,6 +27,18 @@ type lookup struct {
 	notDoneUnder *dedup.Record
 }
 
+// admit fails if the request after the lookup would have to wait. The message would otherwise be looked up at each return.
+// Its first lookup needs no room for a repeat, so that saved work ends at once.
+func (l *lookup) admit() error {
+	a := l.attempt
+	d := a.deliverer
+
+	if d.repeats.stillLacksRoom(a.Message.Key, a.Claim.Record, d.Cfg.Forward.Concurrency) {
+		return errNoRoomForRepeat
+	}
+	return a.Sender.checkHeld(a.Claim.Record, age(a.Claim))
+}
+
 // run asks what became of earlier requests. If the work is done, the attempt succeeds. If it was never done, the
 // attempt claims again and POSTs. After any other answer the lookup is repeated later, until RETRY_MAX_AGE.
 func (l *lookup) run() message.Next {

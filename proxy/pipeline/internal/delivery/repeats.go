@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"rabbitonce/dedup"
 	"rabbitonce/forward"
 )
 
@@ -21,6 +22,8 @@ const (
 	aloneFor = 5 * time.Second
 	// repeatDelay is the wait of a repeat that has found no room.
 	repeatDelay = time.Second
+	// turnedAwayFor limits how long such a repeat is not looked up again. Its work may still be committed late.
+	turnedAwayFor = time.Minute
 )
 
 var errNoRoomForRepeat = errors.New("too many repeats after unknown outcomes are in flight")
@@ -32,6 +35,9 @@ type repeats struct {
 	first      int // in flight after one unknown outcome
 	later      int // in flight after several
 	aloneUntil time.Time
+
+	turnedAway      map[string]int // the attempts that have found no room after their lookups, by their records' keys
+	turnedAwayUntil time.Time
 }
 
 // enter counts a repeat after so many unknown outcomes. It returns false if there is no room for it.
@@ -74,6 +80,27 @@ func (r *repeats) leave(unknownOutcomes int) {
 	}
 }
 
+// turnAway notes an attempt that has found no room after its lookup.
+func (r *repeats) turnAway(key string, attempt int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if !time.Now().Before(r.turnedAwayUntil) {
+		r.turnedAway = map[string]int{}
+		r.turnedAwayUntil = time.Now().Add(turnedAwayFor)
+	}
+	r.turnedAway[key] = attempt
+}
+
+// stillLacksRoom reports whether the record's attempt was turned away, and would be again.
+func (r *repeats) stillLacksRoom(key string, record dedup.Record, concurrency int) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	wasTurnedAway := r.turnedAway[key] == record.Attempts && time.Now().Before(r.turnedAwayUntil)
+	return wasTurnedAway && r.answersDue > 0 && !r.hasRoomLocked(record.Unknown, concurrency)
+}
+
 // note begins or ends the limit after a request.
 func (r *repeats) note(outcome forward.Outcome, isRepeat bool) {
 	if outcome == forward.Unreachable || outcome != forward.Unknown && !isRepeat {
@@ -92,13 +119,17 @@ func (r *repeats) note(outcome forward.Outcome, isRepeat bool) {
 
 // checkRepeat fails with errNoRoomForRepeat if the attempt follows an unknown outcome, and must wait for others that do.
 func (s *Sender) checkRepeat(unknownOutcomes int) error {
-	d := s.attempt.deliverer
+	a := s.attempt
+	d := a.deliverer
 	if unknownOutcomes == 0 || s.repeatAfter > 0 || d.Cfg.BrakeAfter == 0 {
 		return nil
 	}
 
 	entered := d.repeats.enter(unknownOutcomes, d.Cfg.Forward.Concurrency)
 	if !entered {
+		if a.lookup.asked {
+			d.repeats.turnAway(a.Message.Key, a.Claim.Record.Attempts)
+		}
 		return errNoRoomForRepeat
 	}
 
