@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"context"
 	"log/slog"
 
 	"rabbitonce/dedup"
@@ -77,8 +78,10 @@ func (w *wiring) newSearch() *search.Resolver {
 		State:    flow.NewQuietDependency("search", slog.New(slog.DiscardHandler), up), // only its notice knows how grave a fault is
 		Log:      w.log,
 		Warnings: w.warnings,
-		Idle:     func() bool { return w.pause.IsPaused() || !w.outages.Gate().IsOpen() },
 
+		IsPaused:   func() bool { return w.pause.IsPaused() },
+		InOutage:   func() bool { return !w.outages.Gate().IsOpen() },
+		IsDown:     func(ctx context.Context) bool { return w.outages.IsDown(ctx) },
 		NoteChange: w.noteChange,
 	})
 }

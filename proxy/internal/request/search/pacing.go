@@ -134,7 +134,7 @@ func (r *Resolver) sendTest(ctx context.Context, request func(context.Context) e
 		if err := pacer.StartSpare(ctx, timeout, r.refusals.shift(pacer.Interval())); err != nil {
 			return err
 		}
-		if r.opts.Idle() {
+		if r.isIdle() {
 			return Postponed{}
 		}
 		return request(pace.WithTurn(ctx))

@@ -28,6 +28,8 @@ const (
 	faultInterval    = 10 * time.Minute
 	// intervalsPerTest keeps the two requests of a test to a tenth of FORWARD_RATE.
 	intervalsPerTest = 20
+	// outageLead is how long before an outage is noticed it can already have failed a search.
+	outageLead = 30 * time.Second
 	// failureKept is how long the tests include a message whose own search has failed.
 	failureKept = time.Hour
 )
@@ -94,7 +96,12 @@ func (r *Resolver) watch(ctx context.Context) {
 	var wanted *witness // stays the same while the search lags
 
 	for backoff.Sleep(ctx, tick) == nil {
-		if r.opts.Idle() || time.Since(testedAt) < r.testInterval() {
+		if r.outageExplainsFault() {
+			r.report(ctx, nil)
+			testedAt = time.Time{} // a fault of the search itself shows again right after the outage
+		}
+
+		if r.isIdle() || time.Since(testedAt) < r.testInterval() {
 			continue
 		}
 
@@ -117,6 +124,18 @@ func (r *Resolver) watch(ctx context.Context) {
 			wanted = nil
 		}
 	}
+}
+
+// isIdle reports whether the service must be left alone.
+func (r *Resolver) isIdle() bool { return r.opts.IsPaused() || r.opts.InOutage() }
+
+// outageExplainsFault reports whether the service is down, and the search has a fault that began with that outage.
+func (r *Resolver) outageExplainsFault() bool {
+	state := r.opts.State.Status()
+	if state.Up || !r.opts.InOutage() {
+		return false
+	}
+	return r.excused.Load() || time.Since(state.Since) < outageLead
 }
 
 func (r *Resolver) testInterval() time.Duration {
@@ -224,9 +243,19 @@ func (r *Resolver) noteFailure(ctx context.Context, terms Terms, err error) {
 		return
 	}
 
+	isNewFault := r.opts.State.Status().Up || r.excused.Load()
+	if isNewFault && mayBeOutage(err) && r.opts.IsDown(ctx) {
+		return
+	}
+
 	r.lastFailure.Store(&failure{terms: terms, err: err, at: time.Now()})
 	r.needed.Store(true)
 	r.report(ctx, err)
+}
+
+// mayBeOutage reports whether a page in the service's place could have caused err.
+func mayBeOutage(err error) bool {
+	return !endsSearch(err) && !errors.Is(err, errLags) && !errors.Is(err, errAnswerChanged)
 }
 
 // report passes the result of a search on to the log, the page and the metric.
@@ -239,6 +268,7 @@ func (r *Resolver) report(ctx context.Context, err error) {
 	default:
 		r.opts.State.Up()
 		r.needed.Store(false)
+		r.excused.Store(false)
 	}
 }
 
