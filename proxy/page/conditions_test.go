@@ -206,6 +206,14 @@ func conditionCases() map[string]conditionCase {
 			"search-unused", consumed,
 			[]string{"search cannot be trusted", "No message waits"},
 		},
+		"an ordered queue after a crash": {
+			func(s snapshot) {
+				s.Ordered = true
+				s.Failures = []status.RecentFailure{{Next: new(time.Now().Add(time.Hour)), Failure: failure.Failure{Kind: failure.LateCommit}}}
+			},
+			"late-commit", consumed,
+			[]string{"may still save its work", "ORDERING", "the next search is at"},
+		},
 		"a search after a purge": {
 			func(s snapshot) { s.Search = new(downWith("finds nothing", status.WhySearchUntestable)) },
 			"search-unused", consumed,

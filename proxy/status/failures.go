@@ -157,7 +157,8 @@ func (s *Snapshot) succeededInLastMinute() bool { return s.Recent.Rates[TallyDon
 
 const retriesRemedy remedy.Text = "`rabbitonce inspect QUEUE` lists them with their reasons. " +
 	"If the service failed or deferred them (5xx, 429, 503), " +
-	"check its log. Messages of a killed replica are retried automatically after the request timeout."
+	"check its log. Messages of a killed replica are retried automatically after the request timeout, " +
+	"or with a search up to three minutes later."
 
 // onlyRetries returns a notice if messages wait for a retry and none succeeds. The brake has its own notice.
 func onlyRetries(s *Snapshot) *Notice {
@@ -195,10 +196,11 @@ func (s *Snapshot) hasOnlyInheritedWaits() bool {
 	})
 }
 
-// scheduledRetries counts the messages that wait for the time that the service has asked for.
+// scheduledRetries counts the messages that wait for the time that the service has asked for, or for a late commit.
 func (s *Snapshot) scheduledRetries() (count int) {
 	for _, f := range s.Failures {
-		if f.Failure.Scheduled && f.Next != nil && time.Since(*f.Next) <= failure.OverdueAfter {
+		isPlanned := f.Failure.Scheduled || f.Failure.Kind == failure.LateCommit
+		if isPlanned && f.Next != nil && time.Since(*f.Next) <= failure.OverdueAfter {
 			count++
 		}
 	}

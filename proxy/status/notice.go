@@ -122,6 +122,7 @@ var conditions = slices.Concat(holds, []Condition{
 	{"table-transaction", SeverityWarning, longTransaction, "3-run/troubleshooting.md#it-is-slow"},
 	{"search", SeverityWarning, searchUntrusted, "runbooks/RabbitonceSearchUntrusted.md"},
 	{"search-unused", SeverityWarning, searchFailsUnused, "runbooks/RabbitonceSearchBroken.md"},
+	{"late-commit", SeverityWarning, awaitsLateCommit, "4-options/lookup.md#late-commits"},
 	{"without-store", SeverityWarning, forwardingWithoutStore, "runbooks/RabbitonceStoreDown.md"},
 	{"store-loss", SeverityWarning, storeLostRecords, "runbooks/RabbitonceStoreLostRecords.md"},
 	{"suspicious-answers", SeverityWarning, suspiciousAnswers, "3-run/monitoring.md#suspicious-answers"},

@@ -23,6 +23,7 @@ const (
 	Busy                                  // another holder has the record
 	NotDue                                // the record waits for a retry
 	ForeignKey                            // the key of its record holds a value that another program wrote
+	LateCommit                            // its holder is lost, a search has found no work, and the request may still commit
 )
 
 // Parts of the text that clients of the admin API recognise.
@@ -74,7 +75,7 @@ func (f Failure) String() string {
 		return DeadLetterPrefix + f.withStatus(ReasonName(f.Reason, f.Status, f.InDoubt))
 	case UnpublishedDeadLetter:
 		return DeadLetterPrefix + f.withStatus(ReasonName(f.Reason, f.Status, f.InDoubt)) + UnpublishedSuffix
-	case Busy:
+	case Busy, LateCommit:
 		return BusyText
 	case NotDue:
 		return NotDueText

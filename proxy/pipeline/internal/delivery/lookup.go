@@ -84,7 +84,7 @@ func (l *lookup) askWithinRate() (forward.Finding, error) {
 	slot := a.pacedSlot() // a message that needs a lookup has left its batch
 	slot.BeginSearch()
 	finding, err := l.ask()
-	if finding != forward.NeverDone {
+	if finding != forward.NeverDone || a.unrecordedWait() > 0 {
 		return finding, err
 	}
 
@@ -151,7 +151,7 @@ func (l *lookup) afterNeverDone() message.Next {
 	records := a.deliverer.Records
 
 	if wait := a.unrecordedWait(); wait > 0 {
-		return l.postpone(wait)
+		return l.awaitLateCommit(wait)
 	}
 
 	if a.deliverer.Resolver.Provisional() {

@@ -6,6 +6,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/request/search"
 	"rabbitonce/proxy/pipeline/internal/message"
 	"rabbitonce/proxy/pipeline/internal/retry"
@@ -87,8 +88,8 @@ func (r *Recorder) extendIfSlow(result forward.Result, ordinary time.Duration) t
 	return extended
 }
 
-// unrecordedWait returns what is left of the longer wait that the holder of an expired claim may have failed to record,
-// because the store was down. It is not positive after a mere crash, or without a takeover.
+// unrecordedWait returns what is left of the longer wait that the holder of an expired claim could not record, because
+// it has crashed or lost the store. Its request may have been slow. The result is not positive without a takeover.
 func (a *Attempt) unrecordedWait() time.Duration {
 	d := a.deliverer
 	if !a.Claim.Lease.TookOver() || d.extraWait() == 0 {
@@ -96,11 +97,16 @@ func (a *Attempt) unrecordedWait() time.Duration {
 	}
 
 	sinceExpiry := a.Claim.Now.Sub(a.Claim.Lease.SilentSince())
-	sinceRequest := sinceExpiry + d.Cfg.Forward.Timeout
-	if !d.Records.Gate.FailedWithin(sinceRequest) {
-		return 0
-	}
 	return d.extraWait() - sinceExpiry
+}
+
+// awaitLateCommit gives a takeover back for its unrecordedWait. The expired claim then holds back every copy of the message.
+func (l *lookup) awaitLateCommit(wait time.Duration) message.Next {
+	a := l.attempt
+	requests := a.Claim.Record.Attempts - 1 // this attempt has sent nothing
+
+	a.deliverer.Telemetry.Failures.Add(a.Message, requests, failure.Failure{Kind: failure.LateCommit}, nil, wait)
+	return l.postpone(wait)
 }
 
 // awaitsEarlySearch reports whether the claim has found the extended wait, and the message has yet to search during it.

@@ -111,25 +111,6 @@ func TestAStoreOutageDoesNotShortenTheWaitForALateCommit(t *testing.T) {
 			app.wantExact("late")
 		})
 	}
-
-	runSearch(t, "a crash long after an outage waits only for the deadline", func(w *world.World, app *searchApp) {
-		sender := app.startWithWitness(atDefaultTimes...)
-		other := w.Start("second", atDefaultTimes...)
-		w.SetStoreDown(true)
-		time.Sleep(10 * time.Second)
-		w.SetStoreDown(false)
-		time.Sleep(10 * time.Second)
-
-		app.lockOnce(world.Reply{Hang: true}, time.Hour)
-		w.Publish("late")
-		if w.AwaitRequest("late", 1).Replica == other.Name {
-			sender = other
-		}
-		sender.Kill()
-		time.Sleep(70 * time.Second)
-
-		app.wantExact("late")
-	})
 }
 
 func TestASlowDeferralKeepsItsRights(t *testing.T) {
