@@ -27,18 +27,24 @@ func (r *Recorder) deadLetter(reason dedup.Reason, result *forward.Result) messa
 	a.releaseSlots()
 	a.reportTakeover(StepDeadLetter)
 
-	outcomeUnknown := result != nil && result.Outcome == forward.Unknown
+	slowRejection := reason == dedup.ReasonRejected && result != nil && a.isSlowRejection(*result)
+	outcomeUnknown := slowRejection || result != nil && result.Outcome == forward.Unknown
 	if a.Message.InDoubt && !a.Claim.Record.EverUnknown { // the record was lost, and a redrive must find the doubt in it
 		outcomeUnknown = true
 	}
 
 	deadLetter := r.newDeadLetter(reason, result)
 	deadLetter.KeepRecord = a.Claim.Record.EverUnknown || outcomeUnknown // the work may be done: keep stopping duplicates
-	deadLetter.NotFound = a.lookup.searchedInVain(reason)
 
 	if err := d.Records.markDead(a.AbortCtx, a.Claim.Lease, reason, deadLetter.DeadID, outcomeUnknown); err != nil {
 		return r.afterFailedWrite(err)
 	}
+
+	if slowRejection && !a.Claim.Record.EverUnknown { // otherwise deadLetterUnlessDone has just searched
+		a.lookup.searchAfterSlowRejection()
+	}
+
+	deadLetter.NotFound = a.lookup.searchedInVain(reason)
 	return d.DeadLetters.Publish(a.DrainCtx, a.Message, deadLetter)
 }
 
