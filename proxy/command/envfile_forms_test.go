@@ -25,7 +25,7 @@ func TestEnvFilesGiveWhatTheirAuthorMeant(t *testing.T) {
 	readme, err := os.ReadFile("../../README.md")
 	must.Succeed(t, err)
 	for text, want := range map[string]string{
-		strings.Join(regexp.MustCompile(`(?m)^export .*\n`).FindAllString(string(readme), -1), ""): "set to orders by QUEUES",
+		regexp.MustCompile(`(?s)<<'EOF'\n(.*?)EOF`).FindStringSubmatch(string(readme))[1]: "set to orders by QUEUES",
 
 		"export FORWARD_ON_UNKNOWN=deadletter":                            "set to deadletter by",
 		`FORWARD_FAIL_TEXT="Fatal error" # note`:                          "set to Fatal error by",
