@@ -132,7 +132,7 @@ func (r *Resolver) isIdle() bool { return r.opts.IsPaused() || r.opts.InOutage()
 // outageExplainsFault reports whether the service is down, and the search has a fault that began with that outage.
 func (r *Resolver) outageExplainsFault() bool {
 	state := r.opts.State.Status()
-	if state.Up || !r.opts.InOutage() {
+	if state.Up || !r.opts.InOutage() || !r.admitted.Load() { // until then, the search itself may hold the queue
 		return false
 	}
 	return r.excused.Load() || time.Since(state.Since) < outageLead

@@ -79,7 +79,7 @@ func TestASearchRenewsItsSessionWithoutAWarning(t *testing.T) {
 				return world.Reply{Status: http.StatusUnauthorized}
 			}})
 			app.start()
-			app.publishEach(2*time.Hour+5*time.Minute, "witness")
+			app.publishEach(25*time.Minute, "witness")
 
 			app.wantLogins(3)
 			w.WantLogged(0, "", "level=WARN")

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/base/jq"
 	"rabbitonce/proxy/internal/dev/kit/world"
@@ -113,7 +114,7 @@ func TestAResendWithoutRoomDoesNotKeepSearching(t *testing.T) {
 			searches := slices.DeleteFunc(w.Gets(), func(r world.Request) bool { return !strings.HasSuffix(r.Path, mark) })
 			w.Want("searches for "+id, len(searches), 1)
 		}
-		w.WantDone("done") // saved work needs no room
+		w.WantRecord("done", dedup.StateDone) // saved work needs no room
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
 
@@ -25,7 +26,7 @@ func TestASlowRejectionKeepsItsDoubt(t *testing.T) {
 			sendAgain(w)
 			time.Sleep(time.Minute)
 			app.wantItems("late", 1)
-			w.WantDone("late")
+			w.WantRecord("late", dedup.StateDone)
 		})
 	}
 

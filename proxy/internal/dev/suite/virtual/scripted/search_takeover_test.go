@@ -23,14 +23,15 @@ func TestTheLateCommitOfAKilledReplicaIsNotRepeated(t *testing.T) {
 	} {
 		for _, ordering := range []string{"ORDERING=none", "ORDERING=queue"} {
 			runSearch(t, name+", "+ordering, func(w *world.World, app *searchApp) {
-				sender := app.startWithWitness(slices.Concat(atDefaultTimes, []string{ordering})...)
+				settings := slices.Concat(atDefaultTimes, []string{ordering})
+				sender := app.startWithWitness(settings...)
 				app.lockOnce(world.Reply{Hang: true}, c.commitAfter)
 				w.Publish("late", "good")
 				began := w.AwaitRequest("late", 1).At
 
 				time.Sleep(2 * time.Second)
 				sender.Kill()
-				successor := sender.StartAgain()
+				successor := sender.StartAgain(settings...)
 
 				if c.commitAfter > time.Minute {
 					time.Sleep(2 * time.Minute)
