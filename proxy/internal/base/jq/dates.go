@@ -17,7 +17,11 @@ def localtime: . + _zone_offset | gmtime;
 def strflocaltime($format): if type == "array" then mktime | _zone_clock end | _zone_format($format);
 `
 
-var fractionOfSecond = regexp.MustCompile(`\.[0-9]+([Z+-])`)
+var (
+	fractionOfSecond = regexp.MustCompile(`\.[0-9]+([Z+-])`)
+	fullMinute       = regexp.MustCompile(`(T[0-9]{2}:[0-9]{2})([Z+-])`)
+	dateAndSpace     = regexp.MustCompile(`^([0-9]{4}-[0-9]{2}-[0-9]{2}) `)
+)
 
 // NeedsZone reports whether the program uses local time. It then fails unless SetZone was called.
 func (p *Program) NeedsZone() bool { return p.needsZone }
@@ -36,6 +40,7 @@ func (p *Program) dateFunctions() []gojq.CompilerOption {
 }
 
 // fromDate is gojq's fromdate, except that it drops the fractions of a second which JavaScript, Java and .NET write.
+// It also accepts Java's full minute without seconds, and Python's space in place of T.
 func fromDate(value any, _ []any) any {
 	const needsDate = "fromdate needs a time with Z or an offset, such as 2026-03-01T23:30:00Z"
 
@@ -44,8 +49,11 @@ func fromDate(value any, _ []any) any {
 		return quotableError("fromdate needs a text, but got: " + gojq.TypeOf(value))
 	}
 
-	whole := fractionOfSecond.ReplaceAllString(text, "$1")
-	parsed, err := timefmt.Parse(whole, "%Y-%m-%dT%H:%M:%S%z")
+	normalized := dateAndSpace.ReplaceAllString(text, "${1}T")
+	normalized = fullMinute.ReplaceAllString(normalized, "$1:00$2")
+	normalized = fractionOfSecond.ReplaceAllString(normalized, "$1")
+
+	parsed, err := timefmt.Parse(normalized, "%Y-%m-%dT%H:%M:%S%z")
 	if err != nil {
 		return &Error{text: needsDate, Detail: needsDate + ", but got " + gojq.Preview(text)}
 	}

@@ -75,3 +75,18 @@ func TestFromdateDropsFractionsOfASecond(t *testing.T) {
 		wantError(t, message, err, "fromdate needs")
 	}
 }
+
+func TestFromdateAcceptsAFullMinuteAndASpace(t *testing.T) {
+	program := parse(t, `jq:[fromdate | todate]`)
+
+	for _, text := range []string{"2026-04-01T00:16+02:00", "2026-03-31T22:16Z", "2026-04-01 00:16:00.5+02:00", "2026-03-31 17:16-0500"} {
+		body, err := program.Render(nil, []byte(`"`+text+`"`), nil)
+		must.Succeed(t, err)
+		must.Equal(t, text, `["2026-03-31T22:16:00Z"]`, string(body))
+	}
+
+	for _, text := range []string{"2026-04-01T00:16", "2026-04-01 00:16:00", "2026-04-01T00:16.5Z"} {
+		_, err := program.Render(nil, []byte(`"`+text+`"`), nil)
+		wantError(t, text, err, "fromdate needs")
+	}
+}
