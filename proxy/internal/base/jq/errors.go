@@ -43,7 +43,7 @@ func (e *postponedError) Error() string { return e.text }
 func (e *postponedError) Outcome() forward.Outcome { return e.outcome }
 
 // explain turns the error of a run into that of Render.
-func (p *Program) explain(err error, input any, values []any) error {
+func (p *Program) explain(err error, input any, values []any, mayTrace bool) error {
 	subject := "the program fails"
 	if input == noMessage {
 		subject = "the program has no JSON to read, and fails"
@@ -60,7 +60,7 @@ func (p *Program) explain(err error, input any, values []any) error {
 
 	description := p.describe(err, values)
 	isOversized := strings.HasSuffix(description, errOversized.Error()) // a second run would take that memory again
-	if !isOversized {
+	if mayTrace && !isOversized {
 		subject += p.locate(description, input, values)
 	}
 	return &Error{text: subject + ": " + description, Detail: subject + ": " + detailOf(err, description)}

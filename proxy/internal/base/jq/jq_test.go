@@ -241,7 +241,7 @@ func TestSlowStepsEndARunButOneSuspensionDoesNot(t *testing.T) {
 		}
 		wantError(t, "slow steps", limit.Err(), "more than 10s")
 
-		err := parse(t, `jq:.`).explain(limit.Err(), nil, nil)
+		err := parse(t, `jq:.`).explain(limit.Err(), nil, nil, true)
 		postponed, _ := errors.AsType[*postponedError](err)
 		must.Equal(t, "the outcome", forward.Fail, postponed.Outcome())
 	})

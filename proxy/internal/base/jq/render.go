@@ -20,19 +20,25 @@ var errNoMessage = errors.New("is the message, but there is no JSON to read")
 // Render builds the body for a message, and reuses the memory of buffer. valueOf returns the text of a placeholder, or
 // "" if there is none. Any error but ErrTooSlow would recur for the same message.
 func (p *Program) Render(buffer, message []byte, valueOf func(placeholder string) string) ([]byte, error) {
-	return p.render(buffer, message, valueOf, maxMemory)
+	return p.render(buffer, message, valueOf, budget{memory: maxMemory, mayTrace: true})
 }
 
-// render is Render with a limit for the memory of a program that calls range.
-func (p *Program) render(buffer, message []byte, valueOf func(placeholder string) string, memory int) ([]byte, error) {
+// budget is what building one body may cost.
+type budget struct {
+	memory   int  // of a program that calls range
+	mayTrace bool // a failed run may be repeated, to find the place of its error
+}
+
+// render is Render within a budget.
+func (p *Program) render(buffer, message []byte, valueOf func(placeholder string) string, allowed budget) ([]byte, error) {
 	input, values, err := p.read(message, valueOf)
 	if err != nil {
 		return nil, err
 	}
 
-	result, err := p.run(p.code, input, values, memory)
+	result, err := p.run(p.code, input, values, allowed.memory)
 	if err != nil {
-		return nil, p.explain(err, input, values)
+		return nil, p.explain(err, input, values, allowed.mayTrace)
 	}
 
 	w := writer{body: buffer[:0], format: p.format, literals: p.literals}

@@ -15,6 +15,10 @@ const (
 	largeMessage = 64 << 10
 	// smallTotal limits the summed sizes of the other messages whose programs run. They never wait for a large one.
 	smallTotal = 2 * largeMessage
+
+	// maxTraced is the largest program whose errors get their place from RenderInTurn. Each trace compiles the program
+	// again, which takes megabytes for a long code table.
+	maxTraced = 4 << 10
 )
 
 // ErrNoTurn says that other messages have kept a program waiting. Neither the message nor the service is at fault.
@@ -46,7 +50,7 @@ func (p *Program) RenderInTurn(
 		defer p.EndTurn(size)
 
 		beganInTime := time.Now().Before(deadline)
-		body, err := p.render(buffer, message, valueOf, memory)
+		body, err := p.render(buffer, message, valueOf, budget{memory: memory, mayTrace: len(p.setting) <= maxTraced})
 
 		usedUpTime := beganInTime && !time.Now().Before(deadline)
 		if err == nil && usedUpTime { // an unsent request would hold the queue, and recur without using an attempt

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
@@ -33,6 +34,26 @@ func TestAnErrorNamesItsPlaceAndField(t *testing.T) {
 		_, err := parse(t, setting).Render(nil, []byte(message), sampleValue)
 		wantError(t, setting, err, want)
 	}
+}
+
+func TestAMessageThatFailsCompilesNoLargeProgramAgain(t *testing.T) {
+	var table strings.Builder
+	for code := range 1000 {
+		fmt.Fprintf(&table, `"SKU-%d": %[1]d, `, code)
+	}
+	program := parse(t, `jq:{`+table.String()+`TEA: 1} as $products | [$products[.sku] // error("unknown SKU")]`)
+	message := []byte(`{"sku":"MUG"}`)
+	deadline := time.Now().Add(time.Hour)
+
+	var err error
+	allocations := testing.AllocsPerRun(1, func() { _, err = program.RenderInTurn(t.Context(), deadline, deadline, nil, message, nil) })
+	wantError(t, "a replica", err, "unknown SKU")
+	if allocations > 5000 {
+		t.Errorf("a failure takes %v allocations", allocations)
+	}
+
+	_, err = program.Render(nil, message, nil)
+	wantError(t, "a preview", err, "after .sku: unknown SKU")
 }
 
 func TestTheTracedCopyComputesTheSameResult(t *testing.T) {
