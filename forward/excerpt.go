@@ -31,10 +31,9 @@ func (p *post) errorExcerpt(text []byte, origin Origin) []byte {
 }
 
 // withShortStrings brings the end of an application's long JSON answer into the excerpt. An ERP, for example, sends its
-// traceback before its message. A handler that was written for rabbitonce chooses what comes first.
+// traceback before its message.
 func (p *post) withShortStrings(text []byte) []byte {
-	callsApplication := p.client.config.Searches() || p.client.config.Template != nil
-	if !callsApplication || p.request.Diagnose || p.request.Batch != 0 || len(text) <= maxExcerpt {
+	if p.request.Diagnose || p.request.Batch != 0 || len(text) <= maxExcerpt {
 		return text
 	}
 	return readable.ShortenStrings(p.withoutSecrets(text, len(text)), maxExcerpt) // a cut could split a secret

@@ -1,8 +1,10 @@
 package readable
 
 import (
+	"bytes"
 	"regexp"
 	"slices"
+	"unicode/utf8"
 )
 
 const (
@@ -11,11 +13,7 @@ const (
 	gap        = " ... "
 )
 
-var (
-	jsonStart     = regexp.MustCompile(`^\s*[{\[]\s*[{"]`)
-	jsonString    = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
-	jsonCharacter = regexp.MustCompile(`(?s)\\u[0-9a-fA-F]{4}|\\.|.`)
-)
+var jsonStart = regexp.MustCompile(`^\s*[{\[]\s*[{"]`)
 
 // ShortenStrings tries to bring a JSON body within size bytes, by removing the middle of its long strings. Other bodies
 // stay as they are.
@@ -26,12 +24,41 @@ func ShortenStrings(body []byte, size int) []byte {
 
 	var short []byte
 	for _, kept := range []int{400, 200, 100} { // bytes at each end; no more is removed than needed
-		short = jsonString.ReplaceAllFunc(body, func(quoted []byte) []byte { return withoutMiddle(quoted, kept) })
+		short = appendShortened(short[:0], body, kept)
 		if len(short) <= size {
 			break
 		}
 	}
 	return short
+}
+
+// appendShortened appends body to short, with each complete string as withoutMiddle leaves it.
+func appendShortened(short, body []byte, kept int) []byte {
+	for {
+		start, end, found := firstString(body)
+		if !found {
+			return append(short, body...)
+		}
+
+		short = append(short, body[:start]...)
+		short = append(short, withoutMiddle(body[start:end], kept)...)
+		body = body[end:]
+	}
+}
+
+// firstString returns the position of the first string with its quotes, unless that string breaks off.
+func firstString(body []byte) (start, end int, found bool) {
+	start = bytes.IndexByte(body, '"')
+	if start < 0 {
+		return 0, 0, false
+	}
+
+	for end = start + 1; end < len(body); end += characterSize(body[end:]) {
+		if body[end] == '"' {
+			return start, end + 1, true
+		}
+	}
+	return 0, 0, false
 }
 
 // withoutMiddle keeps at most kept bytes at each end of a long string. It splits no character and no escape.
@@ -40,16 +67,25 @@ func withoutMiddle(quoted []byte, kept int) []byte {
 		return quoted
 	}
 
-	headEnd, tailStart := 0, len(quoted)
-	for _, character := range jsonCharacter.FindAllIndex(quoted, -1) {
-		start := character[0]
-		if start <= kept {
-			headEnd = start
+	headEnd, tailStart := 0, 0
+	for tailStart < len(quoted)-kept {
+		if tailStart <= kept {
+			headEnd = tailStart
 		}
-		if start >= len(quoted)-kept {
-			tailStart = start
-			break
-		}
+		tailStart += characterSize(quoted[tailStart:])
 	}
 	return slices.Concat(quoted[:headEnd], []byte(gap), quoted[tailStart:])
+}
+
+// characterSize returns the bytes of the character or escape with which text begins. An escape may reach beyond text.
+func characterSize(text []byte) int {
+	switch {
+	case text[0] != '\\':
+		_, size := utf8.DecodeRune(text)
+		return size
+	case bytes.HasPrefix(text, []byte(`\u`)):
+		return len(`\u00e9`)
+	default:
+		return len(`\n`)
+	}
 }
