@@ -55,7 +55,7 @@ func (c *Config) checkDoneText() []error {
 		return []error{errors.New("FORWARD_DONE_TEXT takes no placeholder, because error pages echo their input: " +
 			"set a fixed text that only a success has")}
 
-	case c.AllowsContent():
+	case c.AllowsContent(), c.StatusDone.contains(http.StatusOK): // checkStatuses reports if another list overrides that 200
 		return nil
 
 	case !c.allowsRedirect():

@@ -9,10 +9,13 @@ import (
 // or pass. With a search, FORWARD_STATUS_REJECT may therefore share 200 with FORWARD_STATUS_DONE, and 500 with
 // FORWARD_STATUS_UNKNOWN. The answer is then a doubtful rejection: its outcome stays Unknown, and package delivery
 // rejects the message only if the search does not find its work.
+//
+// An operator may turn a broken search off by FORWARD_ON_UNKNOWN alone. The lists then stay valid, and the answer is an
+// ordinary unknown outcome.
 
-// RejectsUnlessFound reports whether FORWARD_STATUS_REJECT shares a status with another list, and may do so.
+// RejectsUnlessFound reports whether FORWARD_STATUS_REJECT shares a status with another list, for the search to decide.
 func (c *Config) RejectsUnlessFound(status int) bool {
-	return c.StatusReject.contains(status) && c.CanRejectUnlessFound(status)
+	return c.Searches() && c.sharesRejection(status)
 }
 
 // HasDoubtfulRejections reports whether any status rejects a message unless the search finds it.
@@ -22,7 +25,16 @@ func (c *Config) HasDoubtfulRejections() bool {
 
 // CanRejectUnlessFound reports whether adding a status to FORWARD_STATUS_REJECT would make its errors doubtful rejections.
 func (c *Config) CanRejectUnlessFound(status int) bool {
-	if !c.Searches() {
+	return c.Searches() && c.mayShareRejection(status)
+}
+
+// sharesRejection is like RejectsUnlessFound, but also holds while the search is turned off.
+func (c *Config) sharesRejection(status int) bool {
+	return c.StatusReject.contains(status) && c.mayShareRejection(status)
+}
+
+func (c *Config) mayShareRejection(status int) bool {
+	if c.LookupText == "" {
 		return false
 	}
 

@@ -45,6 +45,14 @@ func TestOnlyASearchLetsARejectionShareItsStatus(t *testing.T) {
 	}
 }
 
+func TestAnOverlapOfListsIsNotBlamedOnTheDoneText(t *testing.T) {
+	var cfg Config
+	rejectingUnlessFound(&cfg)
+	cfg.LookupText = ""
+
+	wantEqual(t, "problems", "[]", fmt.Sprint(cfg.checkDoneText()))
+}
+
 func TestADoubtfulRejectionIsAnUnknownOutcome(t *testing.T) {
 	const nginx = "<html><center><h1>500 Internal Server Error</h1></center>\r\n<hr><center>nginx</center></html>"
 	withFailText := func(c *Config) { c.DoneText, c.FailText = "", `"error"` }
@@ -65,6 +73,7 @@ func TestADoubtfulRejectionIsAnUnknownOutcome(t *testing.T) {
 		"a gateway's error":     {504, "", nil, Unknown, false},
 		"not listed":            {500, "<Fault/>", func(c *Config) { c.StatusReject = nil }, Unknown, false},
 		"a form's error page":   {200, "no title", func(c *Config) { c.StatusDone = Statuses{{201, 201}} }, Reject, false},
+		"the search is off":     {200, `{"error":1}`, func(c *Config) { c.OnUnknown = UnknownDeadLetter }, Unknown, false},
 		"listed only once":      {500, "<Fault/>", func(c *Config) { c.StatusUnknown = nil }, Reject, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -87,6 +96,7 @@ func TestTheCauseBehindATracebackIsKept(t *testing.T) {
 	const cause = `"message":"The quantity of \"Café\" must be positive"}}`
 	byFailText := func(c *Config) { c.DoneText, c.FailText = "", `"error"` }
 	byDoneText := func(*Config) {}
+	withoutSearch := func(c *Config) { c.OnUnknown, c.StatusReject = UnknownDeadLetter, nil }
 
 	for name, c := range map[string]struct {
 		status int
@@ -96,6 +106,7 @@ func TestTheCauseBehindATracebackIsKept(t *testing.T) {
 		"without the done text": {200, `File \"sale.py\"\n`, byDoneText},
 		"with the fail text":    {200, `File \"sale.py\"\n`, byFailText},
 		"an error status":       {500, `File \"sale.py\"\n`, byDoneText},
+		"the safe minimum":      {400, `File \"sale.py\"\n`, withoutSearch},
 		"escapes at the cut":    {200, `\u00e9\\`, byDoneText},
 		"letters at the cut":    {200, `€é`, byDoneText},
 		"secrets at the cut":    {200, `hunter2`, byDoneText},

@@ -102,7 +102,7 @@ type statusList struct {
 
 // decides reports whether a list gives a status its outcome. A doubtful rejection keeps the outcome of its other list.
 func (c *Config) decides(list statusList, status int) bool {
-	leftToSearch := list.outcome == Reject && c.RejectsUnlessFound(status)
+	leftToSearch := list.outcome == Reject && c.sharesRejection(status)
 	return list.statuses.contains(status) && !leftToSearch
 }
 
