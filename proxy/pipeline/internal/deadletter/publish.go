@@ -149,7 +149,12 @@ func (p *Publisher) tryDeadLetterQueue(
 
 // publishOnce composes the dead letter, publishes it to DEADLETTER_QUEUE and waits for the broker's confirm.
 func (p *Publisher) publishOnce(drainCtx context.Context, m *message.Message, dead message.DeadLetter) error {
-	ctx, cancel := retry.ConfirmContext(drainCtx, confirmGrace)
+	grace := confirmGrace
+	if drainCtx.Err() != nil { // a late try may be the first use of the queue
+		grace += publish.SettlingTime
+	}
+
+	ctx, cancel := retry.ConfirmContext(drainCtx, grace)
 	defer cancel()
 
 	frameSize, err := p.Broker.FrameSize(ctx)
