@@ -87,12 +87,20 @@ func (c *Client) beginCall(ctx context.Context, source headerSource) (context.Co
 	return ctx, cancel, headers, nil
 }
 
-// obeyRateLimit pauses the calls if a rate limit asks for that. Retry-After counts for no other answer, because
-// maintenance pages name times that are far too long.
+// obeyRateLimit pauses the calls if a rate limit asks for that.
 func (c *Client) obeyRateLimit(status int, header http.Header) {
-	if !c.isPlain() && isRateLimited(proxies.Answer{Status: status, Header: header}) {
-		c.turns.Pause(min(ParseRetryAfter(header, time.Now()), maxCallPause))
+	if pause := c.requestedPause(status, header); pause > 0 {
+		c.turns.Pause(pause)
 	}
+}
+
+// requestedPause returns the time without calls that an answer causes. Only a rate limit's Retry-After counts, because
+// maintenance pages name times that are far too long.
+func (c *Client) requestedPause(status int, header http.Header) time.Duration {
+	if c.isPlain() || !isRateLimited(proxies.Answer{Status: status, Header: header}) {
+		return 0
+	}
+	return min(ParseRetryAfter(header, time.Now()), maxCallPause)
 }
 
 // isPlain reports whether the queue has no rate, login or lookup. Its service is then likely a handler with no quota to

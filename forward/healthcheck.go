@@ -111,12 +111,16 @@ func (c *Client) quoteHealth(answer healthAnswer) {
 // awaitsProof reports whether the health check has yet to fail with a made-up session.
 func (c *Client) awaitsProof() bool { return c.sessions != nil && c.sessions.madeUpStatus.Load() == 0 }
 
-// slowFailingChecks spaces the health checks of a service that has a rate, and keeps answering them with a failure.
+// slowFailingChecks spaces the health checks if a rate limit asks for that, or if a service with a rate keeps answering
+// them with a failure.
 func (c *Client) slowFailingChecks(answer healthAnswer) {
 	if answer.passed {
 		c.healthFailures.Store(0)
+		c.warnings.board.Clear(limitedHealthWarning)
 		return
 	}
+
+	c.obeyRateLimit(answer.Status, answer.Header)
 	if answer.err != nil || c.config.Rate == 0 {
 		return
 	}
@@ -147,9 +151,6 @@ func (c *Client) sendHealth(ctx context.Context, source headerSource) healthAnsw
 
 	if answer.err == nil && time.Since(began) >= slowHealth {
 		c.healthWasSlow.Store(true)
-	}
-	if !answer.passed {
-		c.obeyRateLimit(answer.Status, answer.Header)
 	}
 	return answer
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 )
 
@@ -14,6 +15,11 @@ import (
 //
 // If the check fails with another status, such as 404, the queue waits until it passes. A 5xx holds the queue only with
 // a rate, login or lookup. A 429 or a Retry-After is no denial.
+//
+// Rejections wait for their check in their worker slots. So a refused check pauses the next only if there is a session,
+// whose unnoticed end would turn good messages into dead letters.
+
+const limitedHealthWarning = "a rate limit refuses health checks: rejections wait for them, and hold up other messages"
 
 const (
 	// plainReviewTimeout is how long a hanging health path holds a rejection's worker in a plain queue.
@@ -85,5 +91,20 @@ func (c *Client) sendReview(ctx context.Context, headers *queueHeaders) healthAn
 		defer cancel()
 	}
 
-	return c.checkHealthWith(ctx, fixed(headers))
+	if !headers.carrySession() {
+		return c.sendHealth(ctx, fixed(headers))
+	}
+
+	answer := c.checkHealthWith(ctx, fixed(headers))
+	if !answer.passed && c.requestedPause(answer.Status, answer.Header) > 0 {
+		c.warnings.board.Warn(limitedHealthWarning,
+			"hint", "raise the service's limit for FORWARD_HEALTH_PATH, or set FORWARD_RATE below it")
+	}
+	return answer
+}
+
+// carrySession reports whether the headers come from a login, or have a fixed cookie.
+func (q *queueHeaders) carrySession() bool {
+	isCookie := func(header staticHeader) bool { return header.name == "Cookie" }
+	return q.session != nil || slices.ContainsFunc(q.static, isCookie)
 }
