@@ -54,6 +54,40 @@ func TestSlowClaimsDoNotLowerTheRate(t *testing.T) {
 	})
 }
 
+func TestAStallCausesNoBurstAtALowRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for rate, burst := range map[float64]float64{0.9: 0.1, 9: 0.5, 45: 1, 90: 1} {
+			for stall := time.Duration(0); stall < time.Second; stall += 30 * time.Millisecond {
+				p := pace.New(rate, nil)
+				pacedRequest(t, p, 0)
+				stalled := pacedRequest(t, p, stall)
+
+				for count := 1.0; count < 20; count++ {
+					intervals := float64(pacedRequest(t, p, 0).Sub(stalled)) / float64(p.Interval())
+					if ahead := count - intervals; ahead > burst {
+						t.Fatalf("at %v a second, after a stall of %v: %.2f requests ahead of the rate", rate, stall, ahead)
+					}
+				}
+			}
+		}
+	})
+}
+
+func TestASteadilySlowStoreDoesNotLowerALowRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for rate, claimTime := range map[float64]time.Duration{9: 50 * time.Millisecond, 50: 19 * time.Millisecond} {
+			p := pace.New(rate, nil)
+			pacedRequest(t, p, claimTime)
+
+			began := pacedRequest(t, p, claimTime)
+			for range 20 {
+				pacedRequest(t, p, claimTime)
+			}
+			must.Equal(t, "the time of 20 requests", 20*p.Interval(), time.Since(began))
+		}
+	})
+}
+
 func TestABusyServiceBringsNoRequestsCloser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := testLimiter(t, 2, 0)

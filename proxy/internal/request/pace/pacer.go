@@ -13,7 +13,7 @@
 //     minute.
 //
 // A call has 10 seconds for its answer. With a rate, login or lookup, a 429's Retry-After delays the next one, by at
-// most a minute. The command retry-now ends that wait.
+// most a minute. The command retry-now ends that wait. Without a login or cookie, the check after a rejection causes none.
 //
 // These requests can exceed the rate:
 //
@@ -38,8 +38,15 @@ import (
 	"rabbitonce/proxy/internal/base/wait"
 )
 
-// pacerSlack is how much time lost to a busy machine or a slow store the pacer makes up for.
-const pacerSlack = 200 * time.Millisecond
+// The pacer makes up for time that is lost to a busy machine or a slow store. The service sees that as a burst.
+const (
+	// pacerSlack is the most that it makes up for. High rates need that much, because any delay spans many intervals.
+	pacerSlack = 200 * time.Millisecond
+	// highRateInterval is that of the lowest such rate.
+	highRateInterval = 10 * time.Millisecond
+	// lowRateSlack covers the time of an ordinary claim, which would otherwise lengthen each interval.
+	lowRateSlack = 50 * time.Millisecond
+)
 
 // maxYields is how often the turn's holder lets calls go first. They may show an outage, but must not starve messages.
 const maxYields = 3
@@ -197,13 +204,21 @@ func (p *Pacer) advanceSchedule() {
 		p.next = now
 		p.restarts = false
 	}
-	p.next = p.next.Add(p.interval)
+	p.next = latest(p.next, now.Add(-p.slack())).Add(p.interval)
 
 	p.searchWasLast = p.line == p.searches
 	p.idleAfter = p.next
 	if p.next.Before(now) { // while the pacer catches up, every caller arrives after its time
 		p.idleAfter = now.Add(p.interval)
 	}
+}
+
+// slack returns how much lost time is made up for. At a low rate, that never amounts to more than one request.
+func (p *Pacer) slack() time.Duration {
+	if p.interval <= highRateInterval {
+		return pacerSlack
+	}
+	return min(p.interval, lowRateSlack)
 }
 
 // RestartSchedule puts a full interval after the next request, however late that request is. Time in which the queue
