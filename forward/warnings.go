@@ -33,19 +33,20 @@ func (b *logBoard) Clear(message string) { b.standing.Delete(message) }
 // warnings reports likely mistakes that make no request fail.
 type warnings struct {
 	board warningBoard
+	log   *slog.Logger
 
 	// These spare later requests the work of a check whose warning stands.
 	warnedJSONType    atomic.Bool
 	warnedHeaderCase  atomic.Bool
 	warnedSpringBatch atomic.Bool
 	warnedEnvelope    atomic.Bool
-	warnedFormSize    atomic.Bool
 }
 
 // SetLogger makes the client warn of likely mistakes in its settings, and of suspicious answers. Call it before the
 // first request.
 func (c *Client) SetLogger(log *slog.Logger) {
 	c.warnings.board = &logBoard{log: log}
+	c.warnings.log = log
 	c.reporter.Log = log
 }
 
@@ -97,19 +98,21 @@ func (w *warnings) checkSpringBatch(r *Request) {
 }
 
 // checkFormSize warns of a built form with more fields than PHP reads by default. PHP drops the rest, and runs the script.
-func (w *warnings) checkFormSize(contentType string, body []byte) {
+// The line for each message is no warning, because the service may have a higher limit.
+func (w *warnings) checkFormSize(id, contentType string, body []byte) {
 	const maxFields = 1000
 
-	if contentType != "application/x-www-form-urlencoded" || w.warnedFormSize.Load() {
+	if contentType != "application/x-www-form-urlencoded" {
 		return
 	}
 
 	fields := bytes.Count(body, []byte("&")) + 1
 	if fields > maxFields {
-		w.warnedFormSize.Store(true)
+		w.log.Info("sending a large form", "id", id, "fields", fields)
 		w.board.Warn("a form has over 1,000 fields: the service may drop the rest",
 			"fields", fields,
-			"hint", "raise the service's limit, which is max_input_vars in PHP, or send JSON")
+			"hint", "raise the service's limit, which is max_input_vars in PHP, or send JSON. "+
+				`The log names each message, in the line "sending a large form"`)
 	}
 }
 

@@ -250,6 +250,17 @@ func TestOnlyAFormWithOverAThousandFieldsCausesAWarning(t *testing.T) {
 	})
 }
 
+func TestTheLogNamesEachMessageWhoseFormMayBeCut(t *testing.T) {
+	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		w.Start("first", `FORWARD_BODY=jq-form:{"a[]": [range(.)]}`)
+		deliver(w, jqMessage("a", "1000"), jqMessage("b", "1001"), jqMessage("c", "1001"))
+
+		for id, lines := range map[string]int{"a": 0, "b": 1, "c": 1} {
+			w.WantLogged(lines, "sending a large form", "id="+id)
+		}
+	})
+}
+
 func TestTheAnswerToAProgramsBodyBecomesTheReply(t *testing.T) {
 	world.Run(t, withReplies, func(_ *testing.T, w *world.World) {
 		startReplying(w, "FORWARD_BODY=jq-form:{call: $correlation_id, n}")
