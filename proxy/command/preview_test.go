@@ -47,6 +47,14 @@ func TestPreviewPrintsTheBodyWithItsPropertiesAndListsNulls(t *testing.T) {
 	must.Contain(t, asJSON, `"body":`, `"null_paths":`, `"/7/a~1b"`)
 }
 
+func TestPreviewSaysThatNoBodyIsConfigured(t *testing.T) {
+	code, body, notes := previewWithOnly(t, `{"n":1}`, nil)
+
+	must.Contain(t, notes, "FORWARD_BODY is not set", "--env-file")
+	must.Equal(t, "the body", `{"n":1}`, body)
+	must.Equal(t, "the exit code", ExitOK, code)
+}
+
 func TestPreviewSaysWhatIsWrong(t *testing.T) {
 	for settings, want := range map[string]struct {
 		code int
