@@ -4,10 +4,12 @@ import (
 	"context"
 	"net/http"
 	"strconv"
+	"strings"
 
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/base/format"
 	"rabbitonce/proxy/internal/request/failure"
@@ -75,7 +77,7 @@ func (p *deadLetterPage) screen(lastAction *actionResult) screen {
 		g.If(detail.RecordProblem != "", sideNote("Its record could not be read: "+detail.RecordProblem+".")),
 	}
 	if detail.Record != nil {
-		body = append(body, recordCard(*detail.Record))
+		body = append(body, p.recordCard())
 	}
 
 	groupURL := withQuery(p.queue.listURL(), "group", detail.Group)
@@ -103,13 +105,44 @@ func (p *deadLetterPage) buttons() g.Node {
 
 // causeCard explains why the message was dead-lettered.
 func (p *deadLetterPage) causeCard() g.Node {
+	response := strings.TrimSpace(p.detail.Response)
+	causeIsExtract := response != "" && response != p.detail.Cause
+
 	return h.Section(h.Class("card"),
 		h.H2(g.Text("What happened")),
-		h.P(g.Text(failure.ExplainReason(p.detail.Reason))),
+		p.explanation(),
 		g.If(p.detail.NotFound, h.P(g.Text("An outcome was unknown, but the search did not find its work."))),
+		g.If(causeIsExtract, quotation("Cause", p.detail.Cause)),
 		quotation("The service's answer", p.detail.Response),
 		quotation("Error", p.detail.Error),
 	)
+}
+
+// explanation says what to do. If the ID is done, that replaces the advice to correct or retry the message. The advice
+// for a conflict or an unknown outcome still holds.
+func (p *deadLetterPage) explanation() g.Node {
+	byReason := h.P(g.Text(failure.ExplainReason(p.detail.Reason)))
+
+	record := p.detail.Record
+	if record == nil || record.DoneAt == nil {
+		return byReason
+	}
+
+	done := "A message with this ID succeeded at " + formatTime(*record.DoneAt) + " UTC. " +
+		"If that was a correction or a duplicate of this one, discard this dead letter: a new ID would repeat the work."
+	isConflict := strings.HasPrefix(p.detail.Reason, dedup.ReasonConflict.String())
+
+	return g.Group{h.P(g.Text(done)), g.If(isConflict || isUnknownOutcome(p.detail.Reason), byReason)}
+}
+
+// recordCard leaves the count of attempts to the dead letter, if that has one. The record also counts a last claim that
+// has only searched.
+func (p *deadLetterPage) recordCard() g.Node {
+	record := *p.detail.Record
+	if p.detail.Attempts == 0 {
+		return recordCard(record)
+	}
+	return recordCardWith(record, deadletters.Field{Name: "Unknown outcomes", Value: strconv.Itoa(record.Unknown)})
 }
 
 // quotation shows a text verbatim below a title. It is nil if the text is empty.

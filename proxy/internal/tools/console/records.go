@@ -48,10 +48,15 @@ func (s recordSearch) cards() g.Node {
 
 // recordCard shows the main fields of a record.
 func recordCard(record inspect.RecordInfo) g.Node {
+	attempts := fmt.Sprintf("%d, %d with an unknown outcome", record.Attempts, record.Unknown)
+	return recordCardWith(record, deadletters.Field{Name: "Attempts", Value: attempts})
+}
+
+func recordCardWith(record inspect.RecordInfo, count deadletters.Field) g.Node {
 	fields := []deadletters.Field{
 		{Name: "State", Value: record.State},
 		{Name: "Last outcome", Value: record.LastOutcome},
-		{Name: "Attempts", Value: fmt.Sprintf("%d, %d with an unknown outcome", record.Attempts, record.Unknown)},
+		count,
 	}
 	if record.DoneAt != nil {
 		fields = append(fields, deadletters.Field{Name: "Done at", Value: formatTime(*record.DoneAt) + " UTC"})
