@@ -9,9 +9,10 @@ func loginFails(s *Snapshot) *Notice {
 	}
 
 	return quoting(s.Quotes.Health, s.Service.ifDown(Notice{
-		What:      "the login to the service fails",
+		What:      "the login gives no session that the service accepts",
 		Meanwhile: "Messages wait in the queue, and no attempt is used up. Refused logins are spaced out, so that the account is not locked.",
-		Advice: "Correct what the error names. A changed FORWARD_LOGIN_PASSWORD_FILE is tried within seconds, " +
+		Advice: "Correct what the error names. If the login works and the service refuses a fresh session, " +
+			"look for a used-up quota or missing rights. A changed FORWARD_LOGIN_PASSWORD_FILE is tried within seconds, " +
 			"or a minute under FORWARD_RATE, and other settings need a restart. " +
 			"After a repair in the service, `rabbitonce retry-now QUEUE` logs in at once.",
 	}))

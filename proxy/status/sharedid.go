@@ -15,6 +15,9 @@ func sharedIDs(s *Snapshot) *Notice {
 	}
 
 	advice := report.Advice()
+	if report.OtherBody > 0 {
+		advice = "If one is the original of a message that you have corrected, only discard its dead letter. " + advice
+	}
 	if report.OtherBody > 0 && report.Cure == "" {
 		advice += " If a publisher reuses its IDs after a restore, follow " + manual.Address + "docs/3-run/replays.md instead."
 	}

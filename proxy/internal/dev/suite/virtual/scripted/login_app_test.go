@@ -20,7 +20,7 @@ const (
 	shopPassword = "Kx-pass+word/7"
 	shopSession  = "Kx5ession" // begins every token
 	loginAddress = "identity:8080"
-	loginFails   = "the login to the service fails"
+	loginFails   = "the login gives no session that the service accepts"
 )
 
 var (
