@@ -259,7 +259,10 @@ func conditionCases() map[string]conditionCase {
 		"most fail": {
 			showing(symptom.Report{Succeeded: 4, Failed: 68, PeriodSeconds: 60, MostRequestsFail: true}),
 			"failing", consumed,
-			[]string{"Most requests fail", "68 failed and 4 succeeded in the last 1 min", "<b>5%</b> succeed", "5% of 72", "invalid messages alone"},
+			[]string{
+				"Most requests fail", "68 failed and 4 succeeded in the last 1 min", "<b>5%</b> succeed", "5% of 72",
+				"invalid messages alone",
+			},
 		},
 		"one is late": {
 			showing(symptom.Report{LatenessSeconds: 420, LateMessages: 1}),
