@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"time"
 )
 
@@ -91,7 +90,7 @@ func (c *Client) sendReview(ctx context.Context, headers *queueHeaders) healthAn
 		defer cancel()
 	}
 
-	if !headers.carrySession() {
+	if c.sessions == nil && !headers.hasCookie() {
 		return c.sendHealth(ctx, fixed(headers))
 	}
 
@@ -101,10 +100,4 @@ func (c *Client) sendReview(ctx context.Context, headers *queueHeaders) healthAn
 			"hint", "raise the service's limit for FORWARD_HEALTH_PATH, or set FORWARD_RATE below it")
 	}
 	return answer
-}
-
-// carrySession reports whether the headers come from a login, or have a fixed cookie.
-func (q *queueHeaders) carrySession() bool {
-	isCookie := func(header staticHeader) bool { return header.name == "Cookie" }
-	return q.session != nil || slices.ContainsFunc(q.static, isCookie)
 }
