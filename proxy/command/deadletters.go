@@ -228,6 +228,9 @@ func (c *deadLetterCall) reportSkipped(scan deadletters.Scan) error {
 		c.printNote(fmt.Sprintf("left out: %d message(s) in %s that are not dead letters of %s",
 			scan.OtherQueues, c.queue.DeadLetterQueue(), c.queue.Name()))
 	}
+	if scan.OtherQueuesNotice != "" {
+		c.printNote(scan.OtherQueuesNotice)
+	}
 	if scan.Arrived > 0 {
 		c.printNote(fmt.Sprintf("left out: %d dead letter(s) that came after the command began, by this host's clock",
 			scan.Arrived))

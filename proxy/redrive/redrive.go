@@ -109,6 +109,9 @@ func (r *Redrive) runPass(ctx context.Context, cfg *config.Config, pass *reader.
 		return err
 	}
 
+	if notice := pass.OtherQueuesNotice(); notice != "" {
+		r.out.notef("%s", notice)
+	}
 	if pass.Delayed {
 		r.out.printWarning(reader.DelayedNotice.WithEnvFile(r.out.envFile).String())
 	}

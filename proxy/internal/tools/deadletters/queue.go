@@ -144,6 +144,8 @@ type Scan struct {
 
 	// Delayed is true if the queue hides dead letters for a while after they were read. Show DelayedNotice then.
 	Delayed bool `json:"delayed,omitempty"`
+
+	OtherQueuesNotice string `json:"-"` // see reader.Pass.OtherQueuesNotice
 }
 
 // noLimit makes browse read the whole queue.
@@ -204,6 +206,8 @@ func (q *Queue) runPass(ctx context.Context, plan reader.Plan, onProgress Progre
 		Arrived:     pass.Arrived,
 		Held:        pass.OtherReader,
 		Delayed:     pass.Delayed,
+
+		OtherQueuesNotice: pass.OtherQueuesNotice(),
 	}, err
 }
 

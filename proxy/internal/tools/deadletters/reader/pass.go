@@ -76,6 +76,7 @@ type Pass struct {
 	stuck        int                // compressed dead letters that could not be put back
 	lastStuckErr error
 	hasTakenOut  bool
+	others       otherNames
 }
 
 // Counts is what a pass has done so far.
