@@ -157,6 +157,9 @@ func (c *Config) checkRedisURL() error {
 			"percent-encode the password or give it in REDIS_PASSWORD")
 	case parsed.Scheme != "unix" && parsed.Host == "":
 		return errors.New("REDIS_URL: names no host; write " + example)
+	case parsed.Query().Has("ssl_cert_reqs"):
+		return errors.New("REDIS_URL: has ssl_cert_reqs, an option of another client; " +
+			"remove it, or write ?skip_verify=true instead to accept any certificate")
 	}
 
 	for _, host := range hosts {

@@ -76,7 +76,7 @@ func withRemedy(err error) error {
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) {
 		return fmt.Errorf("redis closed the connection: %w (if this persists, check whether the server has reached maxclients, "+
-			"whether the port uses TLS, and whether the server accepts REDIS_TLS_CERT_FILE)", err)
+			"whether the port uses TLS, and whether the server accepts REDIS_TLS_CERT_FILE; twemproxy is not supported)", err)
 	}
 	if isTimeout(err) {
 		return fmt.Errorf("redis did not answer in time: %w (check its load and the network)", err)
@@ -118,8 +118,9 @@ var redisRemedies = []struct {
 			"a blank or line end at their end counts",
 	},
 	{
-		code:   "x509:",
-		remedy: "check REDIS_TLS_CA_FILE, and the host in REDIS_URL or REDIS_TLS_SERVER_NAME",
+		code: "x509:",
+		remedy: "check REDIS_TLS_CA_FILE, and the host in REDIS_URL or REDIS_TLS_SERVER_NAME; " +
+			"if your provider offers no CA certificate, ?skip_verify=true in REDIS_URL accepts any server",
 	},
 	{
 		code:   "remote error: tls:",

@@ -59,7 +59,7 @@ secrets:
     # -- Key in the Secret.
     key: REDIS_URL
 
-# -- How the sidecar gets `secrets`: `env`, as variables, read at its start; or `files`, as mounted files, read again at each new connection, so that a changed Secret needs no restart.
+# -- How the sidecar gets `secrets`: `env`, as variables, read at its start; or `files`, as mounted files, read again at each new connection, so that a changed password needs no restart.
 secretsAs: env
 
 # -- Whole ConfigMaps and Secrets as variables, as in a pod.

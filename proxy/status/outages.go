@@ -144,7 +144,9 @@ func waitQueuePublishingDown(s *Snapshot) *Notice {
 		What: "messages cannot be moved to wait queues",
 		Meanwhile: "Messages wait for their retry in this process and count against the prefetch. " +
 			"Each restart or lost connection counts towards their delivery limit, at which the broker can drop them.",
-		Remedy: "The broker's error names the cause: a permission, a limit, or an alarm (memory, disk).",
+		Remedy: "The broker's error names the cause: a permission, a limit, or an alarm (memory, disk). " +
+			"Existing wait queues need the configure permission too, so that their arguments are verified. " +
+			"Until the cause is removed, raise PREFETCH to let other messages pass.",
 	})
 }
 
