@@ -532,6 +532,16 @@ components:
         falling_behind: {type: boolean}
         not_moving: {type: boolean}
         other_consumers: {type: integer, description: "lasting consumers that are not replicas; 0 in observe mode"}
+        other_broker: {$ref: "#/components/schemas/OtherBroker"}
+        other_id: {type: boolean, description: "a replica with another DEDUP_ID_FROM has run in the last 15 minutes"}
+    OtherBroker:
+      description: "More replicas consume than a new connection counts; see docs/4-options/moving.md#replicas-on-two-brokers"
+      type: object
+      required: [replicas, consumers, intended]
+      properties:
+        replicas: {type: integer}
+        consumers: {type: integer}
+        intended: {type: boolean, description: "the notice only informs, because a replica sets DEDUP_CONSUMER"}
     Symptoms:
       description: "How late the work is, and what share of requests succeeds; see docs/3-run/monitoring.md#symptoms"
       type: object

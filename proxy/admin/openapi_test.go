@@ -66,6 +66,7 @@ func apiSchemas() map[string]reflect.Type {
 		"Unlisted":     reflect.TypeFor[statuspkg.Unlisted](),
 		"SlowStore":    reflect.TypeFor[statuspkg.SlowStore](),
 		"Symptoms":     reflect.TypeFor[symptom.Report](),
+		"OtherBroker":  reflect.TypeFor[backlog.OtherBroker](),
 		"Backlog":      reflect.TypeFor[backlog.Report](),
 		"DuplicateRun": reflect.TypeFor[duplicaterun.Report](),
 		"SharedIDs":    reflect.TypeFor[sharedid.Report](),

@@ -113,7 +113,7 @@ func checkConsumers(ctx context.Context, process adminclient.Process, cfg *confi
 		if isConsumerLost(ctx, process, conn, queue) {
 			const message = "the process reports a consumer, but the broker has none on this queue"
 			const remedy = "the process starts a new one within 30 seconds once messages wait. " +
-				"If this persists, check the broker's nodes and restart it"
+				"If this persists, check the broker's nodes, and whether RABBITMQ_URL now leads to another broker. Then restart the process"
 			findings = append(findings, findingSubject("process of "+queue).fail(message, remedy))
 		}
 	}

@@ -4,14 +4,16 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/manual"
 	"rabbitonce/proxy/internal/replicas"
 )
 
-// checkReplicas reports pauses of all replicas, and consumers that do not use this store. It leaves outages to the
-// checks of the store and the broker.
+// checkReplicas reports pauses of all replicas, replicas with another ID, and consumers that do not use this store. It
+// leaves outages to the checks of the store and the broker.
 func checkReplicas(ctx context.Context, cfg *config.Config) (findings []finding) {
 	isInvalid := len(cfg.Dedup.Validate()) > 0 || len(cfg.BrokerConfig.Validate()) > 0
 	if isInvalid || cfg.Dedup.Store == dedup.StoreMemory {
@@ -29,10 +31,37 @@ func checkReplicas(ctx context.Context, cfg *config.Config) (findings []finding)
 		return judgeUnreadableReplicas(ctx, cfg, store, err)
 	}
 
-	for _, report := range reports {
-		findings = append(findings, judgeReplicas(report)...)
+	// All at once, so that they share round trips to the store.
+	aboutIDs := make([][]finding, len(reports))
+	var comparing sync.WaitGroup
+	for i, report := range reports {
+		if report.Running() > 0 {
+			comparing.Go(func() { aboutIDs[i] = compareIDs(ctx, cfg, &cfg.Queues[i], store) })
+		}
+	}
+	comparing.Wait()
+
+	for i, report := range reports {
+		findings = slices.Concat(findings, judgeReplicas(report), aboutIDs[i])
 	}
 	return findings
+}
+
+// compareIDs warns if these settings would find other IDs than a running replica does.
+func compareIDs(ctx context.Context, cfg *config.Config, queue *config.Queue, store *dedup.Store) []finding {
+	subject := findingSubject("replicas of " + queue.Name)
+	visitor := replicas.NewMember(replicas.Options{Cfg: cfg, Queue: queue, Store: store})
+
+	peers, err := visitor.Compare(ctx)
+	if err != nil {
+		return []finding{subject.warn("their DEDUP_ID_FROM could not be compared: "+err.Error(), noRemedy)}
+	}
+	if !peers.OtherID {
+		return nil
+	}
+
+	return []finding{subject.warn("a running replica has another DEDUP_ID_FROM, so duplicates can be processed twice",
+		"change it only while all replicas are paused: "+manual.Address+"docs/2-adopt/conflicts.md#changing-the-id")}
 }
 
 // judgeUnreadableReplicas reports a store that accepts claims, but in which the pause of all replicas cannot be read.

@@ -14,7 +14,6 @@ import (
 	"rabbitonce/proxy/internal/base/random"
 	"rabbitonce/proxy/internal/base/wait"
 	"rabbitonce/proxy/internal/base/warning"
-	"rabbitonce/proxy/internal/request/backlog"
 	"rabbitonce/proxy/status"
 )
 
@@ -62,7 +61,7 @@ type Member struct {
 	listedAt time.Time
 
 	// Owned by ShareWork:
-	work         backlog.Work
+	work         sharedWork
 	workRow      int
 	workSharedAt time.Time
 }

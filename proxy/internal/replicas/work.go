@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strings"
 	"time"
 
 	"rabbitonce/proxy/internal/request/backlog"
@@ -24,16 +25,26 @@ type sharedWork struct {
 	processID string // the memo can outlast its row, which another process then takes
 	queue     uint32 // a checksum of its vhost and name: queues with the same DEDUP_CONSUMER share one list of replicas
 	work      backlog.Work
+	profile   profile // zero up to version 0.8.0
 }
 
 func (s sharedWork) text() string {
-	return fmt.Sprintf("%s %d %g %t %t", s.processID, s.queue, s.work.Rate, s.work.Moved, s.work.HoldsMessages)
+	return fmt.Sprintf("%s %d %g %t %t %t %t %d", s.processID, s.queue, s.work.Rate, s.work.Moved, s.work.HoldsMessages,
+		s.profile.subscribed, s.profile.namesConsumer, s.profile.idFrom)
 }
 
 // parseWork ignores further fields, which a later version may add.
 func parseWork(text string) (s sharedWork, ok bool) {
-	_, err := fmt.Sscan(text, &s.processID, &s.queue, &s.work.Rate, &s.work.Moved, &s.work.HoldsMessages)
-	return s, err == nil && s.work.Rate >= 0
+	fields := strings.NewReader(text)
+	_, err := fmt.Fscan(fields, &s.processID, &s.queue, &s.work.Rate, &s.work.Moved, &s.work.HoldsMessages)
+	if err != nil {
+		return sharedWork{}, false
+	}
+
+	if _, err := fmt.Fscan(fields, &s.profile.subscribed, &s.profile.namesConsumer, &s.profile.idFrom); err != nil {
+		s.profile = profile{}
+	}
+	return s, s.work.Rate >= 0
 }
 
 func (m *Member) queueChecksum() uint32 {
@@ -41,20 +52,21 @@ func (m *Member) queueChecksum() uint32 {
 }
 
 // ShareWork implements backlog.Replicas. Calls must not overlap.
-func (m *Member) ShareWork(ctx context.Context, work backlog.Work) error {
+func (m *Member) ShareWork(ctx context.Context, work backlog.Work, subscribed bool) error {
+	shared := sharedWork{processID: m.processID, queue: m.queueChecksum(), work: work, profile: m.profile(subscribed)}
+
 	number := int(m.rowNumber.Load())
-	isShared := number == m.workRow && work == m.work && time.Since(m.workSharedAt) < workRenewal
+	isShared := number == m.workRow && shared == m.work && time.Since(m.workSharedAt) < workRenewal
 	if number == 0 || isShared {
 		return nil
 	}
 
 	m.workSharedAt = time.Time{} // after a failure, the memo's content is unknown
-	shared := sharedWork{processID: m.processID, queue: m.queueChecksum(), work: work}
 	if err := m.registry.memos.Put(ctx, workMemo(number), shared.text(), workLife); err != nil {
 		return fmt.Errorf("share work: %w", err)
 	}
 
-	m.work = work
+	m.work = shared
 	m.workRow = number
 	m.workSharedAt = time.Now()
 	return nil
@@ -62,32 +74,24 @@ func (m *Member) ShareWork(ctx context.Context, work backlog.Work) error {
 
 // ReadPeers implements backlog.Replicas.
 func (m *Member) ReadPeers(ctx context.Context, counted int) (backlog.Peers, error) {
-	found, err := m.registry.readAll(ctx)
+	found, running, err := m.readRunning(ctx)
 	if err != nil {
-		return backlog.Peers{}, fmt.Errorf("read replicas: %w", err)
-	}
-
-	running := slices.DeleteFunc(found.liveRows(), func(r row) bool { return r.processID == m.processID })
-	texts, err := m.registry.readWorkTexts(ctx, running)
-	if err != nil {
-		return backlog.Peers{}, fmt.Errorf("read the work of replicas: %w", err)
+		return backlog.Peers{}, err
 	}
 
 	var peers backlog.Peers
 	ownQueue := m.queueChecksum()
 	excluded := map[string]bool{m.processID: true}
 
-	for i, row := range running {
-		state := row.activity.State
-		shared, isReadable := parseWork(texts[i])
-		hasShared := isReadable && shared.processID == row.processID
+	for _, other := range running {
+		state := other.state
 
 		switch {
-		case hasShared && shared.queue != ownQueue:
-			excluded[row.processID] = true
+		case other.hasShared && other.shared.queue != ownQueue:
+			excluded[other.shared.processID] = true
 			continue
-		case hasShared:
-			peers.Work = peers.Work.Plus(shared.work)
+		case other.hasShared:
+			peers.Work = peers.Work.Plus(other.shared.work)
 		case state == Consuming || state == Braked:
 			peers.WorkUnknown = true
 		}
@@ -101,6 +105,34 @@ func (m *Member) ReadPeers(ctx context.Context, counted int) (backlog.Peers, err
 	peers.Unregistered = consumers.Unregistered(counted)
 	peers.CutOff, peers.Lingering = m.silentConsumers(found)
 	return peers, nil
+}
+
+// peer is another running replica.
+type peer struct {
+	state     State
+	shared    sharedWork // only valid with hasShared
+	hasShared bool
+}
+
+// readRunning reads all rows, and the work memos of the other running replicas.
+func (m *Member) readRunning(ctx context.Context) (reading, []peer, error) {
+	found, err := m.registry.readAll(ctx)
+	if err != nil {
+		return reading{}, nil, fmt.Errorf("read replicas: %w", err)
+	}
+
+	rows := slices.DeleteFunc(found.liveRows(), func(r row) bool { return r.processID == m.processID })
+	texts, err := m.registry.readWorkTexts(ctx, rows)
+	if err != nil {
+		return reading{}, nil, fmt.Errorf("read the work of replicas: %w", err)
+	}
+
+	running := make([]peer, len(rows))
+	for i, row := range rows {
+		shared, isReadable := parseWork(texts[i])
+		running[i] = peer{state: row.activity.State, shared: shared, hasShared: isReadable && shared.processID == row.processID}
+	}
+	return found, running, nil
 }
 
 // readWorkTexts returns the text of each row's work memo.

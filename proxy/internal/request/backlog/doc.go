@@ -11,6 +11,10 @@
 // wait for a retry, until RETRY_MAX_ATTEMPTS requests in a row have failed or been deferred. The speed of another program
 // is unknown, so beside one, any fall of the count is movement.
 //
+// Once a minute, a replica also compares itself with the others (compare.go): their DEDUP_ID_FROM, and their number with
+// the consumers that a new connection counts (otherbroker.go). Open connections do not follow a broker's name, and nodes
+// of one cluster can differ in host and cluster name, so only that count shows a second broker.
+//
 // Nothing here changes what happens to a message.
 //
 // Besides every 30 seconds, a replica counts once after its start, after a queue's first dead letter, and after its
@@ -28,5 +32,5 @@
 // minutes, falling behind needs that much work, for twice that time. It is not reported if another program consumes.
 //
 // If two brokers have the same vhost and queue, and their replicas share a store, as during a move, the replicas of one
-// can hide these conditions on the other.
+// can hide a backlog or a stranger on the other. docs/4-options/moving.md has the limits of finding that second broker.
 package backlog

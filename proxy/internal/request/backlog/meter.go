@@ -21,7 +21,9 @@ type Activity struct {
 	Unknown    uint64
 	Answered   uint64 // rises with each clear answer of the service, and with each skipped duplicate
 
-	Consumers     int // at the broker
+	Consumers     int  // at the broker
+	Subscribed    bool // it consumes, so its broker must count it
+	Standbys      Standbys
 	Paused        bool
 	HoldsMessages bool
 	RunsJobs      bool

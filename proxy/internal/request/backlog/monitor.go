@@ -3,6 +3,7 @@ package backlog
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -38,44 +39,74 @@ func (m *Monitor) Run(ctx context.Context, countQueues CountQueues) {
 	var others sync.WaitGroup
 	defer others.Wait()
 
+	others.Go(func() { m.compareIDs(ctx) })
+
 	for round := 0; backoff.Sleep(ctx, roundInterval) == nil; round++ {
 		for _, count := range m.Alongside {
 			others.Go(func() { count(ctx) })
 		}
 
-		m.count(ctx, countQueues)
-		m.judge(ctx, round)
+		counts := m.count(ctx, countQueues, round)
+		m.judge(ctx, round, counts)
 	}
 }
 
-// count counts the busy and the stopped queues. The session of an idle queue counts it anyway.
-func (m *Monitor) count(ctx context.Context, countQueues CountQueues) {
-	var names []string
+// compareIDs looks at the other replicas at the start, because a rollout can end before the first round.
+func (m *Monitor) compareIDs(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
+	defer cancel()
+
+	var running sync.WaitGroup
 	for _, w := range m.watches {
-		if w.needsCount() {
-			names = append(names, w.opts.Queue.Name)
+		running.Go(func() { w.compareIDs(ctx) })
+	}
+	running.Wait()
+}
+
+// count counts the busy and the stopped queues. The session of an idle queue counts it anyway, so that is counted last,
+// and only for a comparison.
+func (m *Monitor) count(ctx context.Context, countQueues CountQueues, round int) broker.QueueCounts {
+	var uncounted, suspected, idle []*Watch
+	for _, w := range m.watches {
+		switch {
+		case w.needsCount():
+			uncounted = append(uncounted, w)
+		case !w.comparesIn(round):
+			continue
+		case w.shortfall.hasBegun():
+			suspected = append(suspected, w)
+		default:
+			idle = append(idle, w)
 		}
 	}
-	if len(names) == 0 {
-		return
-	}
-
-	// Many queues whose counts hang must not always hide the same others.
-	rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
 
+	names := slices.Concat(shuffledNames(uncounted), shuffledNames(suspected), shuffledNames(idle))
 	counts := countQueues(ctx, names)
-	for _, w := range m.watches {
+
+	for _, w := range uncounted {
 		if count, found := counts[w.opts.Queue.Name]; found && !count.Down {
 			w.NoteCount(count.Ready, count.Consumers)
 		}
 	}
+	return counts
+}
+
+// shuffledNames returns the queues' names in random order, so that counts that hang do not always hide the same others.
+func shuffledNames(watches []*Watch) []string {
+	names := make([]string, len(watches))
+	for i, w := range watches {
+		names[i] = w.opts.Queue.Name
+	}
+
+	rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	return names
 }
 
 // judge runs the rounds of all watches at once, so that they share round trips to the store.
-func (m *Monitor) judge(ctx context.Context, round int) {
+func (m *Monitor) judge(ctx context.Context, round int, counts broker.QueueCounts) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
 
@@ -84,7 +115,13 @@ func (m *Monitor) judge(ctx context.Context, round int) {
 	var running sync.WaitGroup
 	for i, w := range m.watches {
 		seeksStandbys := i%turns == round%turns
-		running.Go(func() { w.round(ctx, seeksStandbys) })
+		running.Go(func() {
+			w.round(ctx, seeksStandbys)
+
+			if w.comparesIn(round) {
+				w.compare(ctx, counts[w.opts.Queue.Name])
+			}
+		})
 	}
 	running.Wait()
 }

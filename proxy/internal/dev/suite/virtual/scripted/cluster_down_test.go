@@ -231,11 +231,11 @@ func TestAnIdleReplicaOfOneNodeLooksForNoOther(t *testing.T) {
 		})
 
 		w.Start("first")
-		time.Sleep(2 * time.Minute)
+		time.Sleep(135 * time.Second)
 		atStart := connections.Load()
 
 		time.Sleep(10 * time.Minute)
-		w.Want("connections", connections.Load(), atStart)
+		w.Want("connections, with one a minute for comparing replicas", connections.Load(), atStart+10)
 	})
 }
 
