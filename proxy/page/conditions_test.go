@@ -250,6 +250,16 @@ func conditionCases() map[string]conditionCase {
 			"other-consumers", consumed,
 			[]string{"not a replica", "2 consumers", "migration"},
 		},
+		"another broker": {
+			func(s snapshot) { s.Backlog.OtherBroker = &backlog.OtherBroker{Replicas: 2} },
+			"other-broker", consumed,
+			[]string{"another broker", "2 replicas", "no replica consumes them", "shovel"},
+		},
+		"another ID": {
+			func(s snapshot) { s.Backlog.OtherID = true },
+			"other-id", consumed,
+			[]string{"different DEDUP_ID_FROM", "done twice"},
+		},
 		"alarm under the brake": {
 			func(s snapshot) { s.BrokerAlarm, s.Brake, s.Waiting, s.Retrying = "low on memory", &brake, 16, 16 },
 			"broker-alarm brake", slowed,

@@ -124,6 +124,8 @@ var conditions = slices.Concat(holds, []Condition{
 	{"search-unused", SeverityWarning, searchFailsUnused, "runbooks/RabbitonceSearchBroken.md"},
 	{"late-commit", SeverityWarning, awaitsLateCommit, "4-options/lookup.md#late-commits"},
 	{"without-store", SeverityWarning, forwardingWithoutStore, "runbooks/RabbitonceStoreDown.md"},
+	{"other-broker", SeverityWarning, otherBroker, "4-options/moving.md#replicas-on-two-brokers"},
+	{"other-id", SeverityWarning, otherID, "2-adopt/conflicts.md#changing-the-id"},
 	{"store-loss", SeverityWarning, storeLostRecords, "runbooks/RabbitonceStoreLostRecords.md"},
 	{"suspicious-answers", SeverityWarning, suspiciousAnswers, "3-run/monitoring.md#suspicious-answers"},
 	{"unrecorded", SeverityWarning, unrecordedResults, "runbooks/RabbitonceUnrecorded.md"},
