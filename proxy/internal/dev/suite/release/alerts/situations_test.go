@@ -188,13 +188,14 @@ type scene struct {
 	t         *testing.T
 	recorder  *recorder
 	replicas  []*world.Replica
+	lost      string // the name of a replica that was killed or frozen, whose simulated process still logs
 	published int
 	situation situation
 }
 
 // Start starts a replica that samples its history, as it does in a process with listeners.
-func (s *scene) Start(name string) *world.Replica {
-	replica := s.World.Start(name)
+func (s *scene) Start(name string, settings ...string) *world.Replica {
+	replica := s.World.Start(name, settings...)
 	s.t.Cleanup(replica.History.Start())
 	return replica
 }

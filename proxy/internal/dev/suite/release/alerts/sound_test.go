@@ -75,7 +75,7 @@ var orderedWithAPI = []string{"ORDERING=queue", "RABBITMQ_MANAGEMENT_URL=http://
 var longTimeout = []string{"FORWARD_TIMEOUT=10m", "SHUTDOWN_GRACE=11m"}
 
 func TestSoundSetupsGetNoWarningAnywhere(t *testing.T) {
-	setups := slices.Clone(soundSetups)
+	setups := slices.Concat(soundSetups, soundReplicas)
 	for i := range setups {
 		setups[i].sound = true
 		setups[i].never = anyAlert
@@ -104,7 +104,7 @@ func (s *scene) wantGreenPages() {
 func (s *scene) wantNoWarning() {
 	for _, line := range slices.Concat(s.Logged("", "level=WARN"), s.Logged("", "level=ERROR")) {
 		isAboutSimulatedStore := strings.Contains(line.Message, "keeps claims in this process only")
-		if !isAboutSimulatedStore {
+		if !isAboutSimulatedStore && line.Replica != s.lost {
 			s.t.Errorf("the log says: %v", line)
 		}
 	}
