@@ -161,6 +161,11 @@ func (h *heartbeat) obey() {
 	current := h.known.statusAt(h.clock.atLeast()) // atLeast, so that --for never ends early
 	previous := h.member.pause.Swap(current)
 
+	isOrWasPaused := current != nil || previous != nil
+	if isOrWasPaused && h.opts.WhilePaused != nil {
+		h.opts.WhilePaused()
+	}
+
 	if current == nil {
 		h.member.Gate.open(h.permittedUntil())
 		h.opts.Pause.End(status.PauseAllReplicas)

@@ -36,6 +36,7 @@ type Options struct {
 	StoreOptional bool // the queue continues while the store is down
 	Pause         *flow.Pause
 	RetryNow      func() // ends the brake's pause and the waits of retries; must not block
+	WhilePaused   func() // called regularly during a pause of all replicas, and at its end; may be nil
 }
 
 // Member registers one queue of this replica in the store, and makes it obey the pause of all replicas. It is safe for

@@ -40,3 +40,5 @@ func (s *strangers) judge(peers Peers) {
 }
 
 func (s *strangers) areSuspected() bool { return !s.since.IsZero() }
+
+func (s *strangers) wereSeenTwice() bool { return s.seenAt.After(s.since) }
