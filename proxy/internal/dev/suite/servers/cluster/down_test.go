@@ -88,7 +88,7 @@ func testNoMajority(t *testing.T) {
 	}
 	killedAt := time.Now()
 
-	late.replica = s.StartReplica(shared.Binary, late.env)
+	late.replica = s.startReplica(late.env)
 	late.awaitStatus("down", isDown)
 	s.logWait("a replica that starts without a majority shows queue-down", killedAt)
 

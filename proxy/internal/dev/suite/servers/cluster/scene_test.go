@@ -96,7 +96,7 @@ func (d *deployment) declareWaitQueue() string {
 // start starts the replica, and waits until it consumes.
 func (d *deployment) start() {
 	d.Helper()
-	d.replica = d.StartReplica(shared.Binary, d.env)
+	d.replica = d.startReplica(d.env)
 	d.awaitStatus("consuming", func(q status.Queue) bool { return q.Consumer.Up })
 }
 
