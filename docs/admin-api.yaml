@@ -549,6 +549,7 @@ components:
       properties:
         lateness_seconds: {type: number, description: "the age of the oldest unfinished message; 0 without any"}
         late_messages: {type: integer, description: "unfinished for 5 minutes or more; 10 at most"}
+        missing_retries: {type: integer, description: "due retries that have not come back from the broker; 10 at most, and absent without any"}
         succeeded: {type: integer, description: "requests in the period"}
         failed: {type: integer, description: "requests in the period, also rejected or refused ones, and unknown outcomes"}
         period_seconds: {type: number, description: "about a minute, or up to 5 if there are few requests"}

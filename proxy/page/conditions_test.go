@@ -274,6 +274,11 @@ func conditionCases() map[string]conditionCase {
 				"invalid messages alone",
 			},
 		},
+		"retries are missing": {
+			showing(symptom.Report{LatenessSeconds: 540, MissingRetries: 5}),
+			"missing-retries", consumed,
+			[]string{"Retries have not come back", "at least 5 messages", "Delete no wait queue", "ends this notice"},
+		},
 		"one is late": {
 			showing(symptom.Report{LatenessSeconds: 420, LateMessages: 1}),
 			"late", consumed,

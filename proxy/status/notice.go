@@ -135,6 +135,7 @@ var conditions = slices.Concat(holds, []Condition{
 	{"hanging", SeverityWarning, hangingRequests, "3-run/troubleshooting.md#it-is-slow"},
 	{"slow-failures", SeverityWarning, slowFailures, "3-run/troubleshooting.md#it-is-slow"},
 	{"slow-store", SeverityWarning, storeLimitsSpeed, "5-reference/sizing.md#a-slow-store"},
+	{"missing-retries", SeverityWarning, retriesAreMissing, "runbooks/RabbitonceWorkLate.md#missing-retries"},
 	{"waiting", SeverityWarning, onlyRetries, "3-run/troubleshooting.md#requests-fail"},
 	{"failing", SeverityWarning, mostRequestsFail, "runbooks/RabbitonceMostRequestsFail.md"},
 	{"late", SeverityWarning, workIsLate, "runbooks/RabbitonceWorkLate.md"},

@@ -14,7 +14,8 @@
 // has not shared its last round, and messages without a claim are never shared. Both count again when they return.
 //
 // A purged message stays late while the queue has a backlog, in which it could be. If new retries refill its wait queue,
-// it stays late until it would have returned.
+// it stays late until it would have returned. After that, only the process that has parked it still awaits it, and
+// reports it as missing if its record goes on waiting (missing.go).
 //
 // Nothing here changes what happens to a message.
 //

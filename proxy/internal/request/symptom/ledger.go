@@ -28,19 +28,27 @@ type work struct {
 	recorded bool      // key is that of a record
 
 	// Set while the broker has the message:
-	parkedAt time.Time
-	step     time.Duration // the TTL of its wait queue; 0 in any other queue
+	parkedAt  time.Time
+	step      time.Duration // the TTL of its wait queue; 0 in any other queue
+	isAwaited bool          // this process has put it into a wait queue, and it must come back
 }
 
 // returnsAt returns when a parked message is due back in its queue.
 func (w work) returnsAt() time.Time { return w.parkedAt.Add(w.step) }
 
+// returnsEarly reports whether a parked message is scheduled for after its return. It then waits again, perhaps through
+// another replica, so it is only awaited: it is neither late nor shared.
+func (w work) returnsEarly() bool { return !w.parkedAt.IsZero() && w.since.After(w.returnsAt()) }
+
 func oldestFirst(a, b work) int { return cmp.Or(a.since.Compare(b.since), cmp.Compare(a.key, b.key)) }
 
 // ledger holds the unfinished messages that a replica knows of. It is not safe for concurrent use.
 type ledger struct {
+	awaits bool // see Options.AwaitsRetries
+
 	held   map[string]work // by key; no more than the prefetch
 	parked []work          // oldest first; no key is also in held
+	absent []*absence      // up to MaxLateCount; no key is also in held or parked
 }
 
 // hold notes that this replica has the message.
@@ -53,8 +61,7 @@ func (l *ledger) hold(w work) {
 	l.held[w.key] = w
 }
 
-// park notes that a held message has gone back to the broker. One that is scheduled for after its return is forgotten
-// until then.
+// park notes that a held message has gone back to the broker.
 func (l *ledger) park(key string, step time.Duration) {
 	w, isHeld := l.held[key]
 	if !isHeld {
@@ -64,7 +71,8 @@ func (l *ledger) park(key string, step time.Duration) {
 
 	w.parkedAt = time.Now()
 	w.step = step
-	if !w.since.After(w.returnsAt()) {
+	w.isAwaited = l.awaits && w.recorded && step > 0
+	if w.isAwaited || !w.returnsEarly() {
 		l.addParked(w)
 	}
 }
@@ -73,7 +81,8 @@ func (l *ledger) park(key string, step time.Duration) {
 func (l *ledger) adopt(w work) {
 	_, isHeld := l.held[w.key]
 	isNewer := func(known work) bool { return known.key == w.key && !known.parkedAt.Before(w.parkedAt) }
-	if isHeld || slices.ContainsFunc(l.parked, isNewer) {
+	isAbsent := slices.ContainsFunc(l.absent, func(a *absence) bool { return isNewer(a.work) })
+	if isHeld || isAbsent || slices.ContainsFunc(l.parked, isNewer) {
 		return
 	}
 
@@ -103,13 +112,23 @@ func (l *ledger) addParked(w work) {
 func (l *ledger) forget(key string) {
 	delete(l.held, key)
 	l.dropParked(func(w work) bool { return w.key == key })
+	l.dropAbsent(func(a *absence) bool { return a.key == key })
 }
 
 func (l *ledger) dropParked(isOver func(work) bool) { l.parked = slices.DeleteFunc(l.parked, isOver) }
 
+// shareable returns the parked messages that other replicas can follow, oldest first.
+func (l *ledger) shareable() []work {
+	return slices.DeleteFunc(slices.Clone(l.parked), func(w work) bool { return !w.recorded || w.returnsEarly() })
+}
+
 // measure returns the age of the oldest message, and how many are late.
 func (l *ledger) measure() (lateness time.Duration, late int) {
 	for _, w := range slices.AppendSeq(slices.Clone(l.parked), maps.Values(l.held)) {
+		if w.returnsEarly() {
+			continue
+		}
+
 		age := time.Since(w.since)
 		lateness = max(lateness, age)
 		if age >= LateAfter {

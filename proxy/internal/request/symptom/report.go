@@ -10,6 +10,9 @@ type Report struct {
 	LatenessSeconds float64 `json:"lateness_seconds"` // the age of the oldest unfinished message; 0 without any
 	LateMessages    int     `json:"late_messages"`    // up to MaxLateCount
 
+	// MissingRetries have not come back from the broker. They count in LatenessSeconds, but not in LateMessages.
+	MissingRetries int `json:"missing_retries,omitempty"` // up to MaxLateCount
+
 	// The recent requests:
 	Succeeded     uint64   `json:"succeeded"`
 	Failed        uint64   `json:"failed"`
@@ -40,11 +43,14 @@ func (q *Queue) Report() Report {
 
 	totals := q.opts.Totals() // under the lock, so that no sample is newer
 	lateness, late := q.ledger.measure()
+	missingFor, missing := q.ledger.measureMissing()
+	lateness = max(lateness, missingFor)
 	recent := q.samples.increase(totals, shortestPeriod, enoughRequests)
 
 	report := Report{
 		LatenessSeconds:  math.Floor(lateness.Seconds()),
 		LateMessages:     late,
+		MissingRetries:   missing,
 		Succeeded:        recent.Succeeded,
 		Failed:           recent.Failed,
 		PeriodSeconds:    math.Round(time.Since(recent.at).Seconds()),

@@ -20,13 +20,14 @@ const (
 )
 
 // exchange compares the parked messages with the store, and shares them with the other replicas. While the store fails,
-// nothing changes.
+// no message is dropped, and none counts as due.
 //
 // Replicas that write at the same time can overwrite each other's memos. Each still knows its own messages, and writes
 // them again in the next round.
 func (q *Queue) exchange(ctx context.Context) {
 	memos, err := q.readMemos(ctx)
 	if err != nil {
+		q.merge(nil, nil)
 		return
 	}
 
@@ -37,13 +38,15 @@ func (q *Queue) exchange(ctx context.Context) {
 		}
 	}
 
-	superseded, err := q.findSuperseded(ctx, slices.Concat(listed, q.recordedParked()))
+	found, err := q.readRecords(ctx, slices.Concat(listed, q.toRead()))
 	if err != nil {
+		q.merge(nil, nil)
 		return
 	}
 
-	q.merge(listed, superseded)
-	q.writeMemos(ctx, memos, selectShared(q.recordedParked()))
+	q.merge(listed, found)
+	q.writeMemos(ctx, memos, selectShared(q.shareable()))
+	q.reportMissing(ctx)
 }
 
 func slotName(slot int) string { return "late:" + strconv.Itoa(slot) }
@@ -83,17 +86,59 @@ func (q *Queue) writeMemos(ctx context.Context, current []string, shared []work)
 	}
 }
 
-// recordedParked returns the parked messages that have a record, oldest first.
-func (q *Queue) recordedParked() []work {
+func (q *Queue) shareable() []work {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
-	return slices.DeleteFunc(slices.Clone(q.ledger.parked), func(w work) bool { return !w.recorded })
+	return q.ledger.shareable()
 }
 
-// findSuperseded returns those messages that have been finished or attempted since they were parked. The replica that
-// made the attempt knows whether they are still late.
-func (q *Queue) findSuperseded(ctx context.Context, parked []work) (map[work]bool, error) {
+// toRead returns the parked and absent messages whose records matter now. A task costs no read while it is far from due.
+func (q *Queue) toRead() []work {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	away := slices.Clone(q.ledger.parked)
+	for _, a := range q.ledger.absent {
+		away = append(away, a.work)
+	}
+
+	return slices.DeleteFunc(away, func(w work) bool {
+		isAhead := w.returnsEarly() && time.Now().Before(w.since)
+		return !w.recorded || isAhead
+	})
+}
+
+// finding is what its record says about a parked message.
+type finding int
+
+const (
+	notDue     finding = iota // also if the record was not read
+	due                       // the record permits the next attempt
+	superseded                // finished or attempted since; the replica that did so knows whether it is still late
+)
+
+func judgeRecord(w work, seen dedup.Sighting) finding {
+	record := seen.Record
+	isUnfinished := record.State == dedup.StateWaiting || record.State == dedup.StateProcessing
+
+	dueAt := record.NotBefore
+	if record.State == dedup.StateProcessing {
+		dueAt = record.BusyUntil()
+	}
+
+	switch {
+	case !isUnfinished || record.Attempts > w.attempts:
+		return superseded
+	case seen.Now.After(dueAt):
+		return due
+	default:
+		return notDue
+	}
+}
+
+// readRecords returns a finding for each message.
+func (q *Queue) readRecords(ctx context.Context, parked []work) (map[work]finding, error) {
 	if len(parked) == 0 {
 		return nil, nil
 	}
@@ -104,28 +149,30 @@ func (q *Queue) findSuperseded(ctx context.Context, parked []work) (map[work]boo
 	}
 	sightings, errs := q.opts.Store.LookAll(ctx, keys)
 
-	superseded := map[work]bool{}
+	found := map[work]finding{}
 	for i, w := range parked {
 		if errs[i] != nil && !errors.Is(errs[i], dedup.ErrForeignRecord) {
 			return nil, errs[i]
 		}
 
-		record := sightings[i].Record
-		isUnfinished := record.State == dedup.StateWaiting || record.State == dedup.StateProcessing
-		superseded[w] = !isUnfinished || record.Attempts > w.attempts
+		found[w] = judgeRecord(w, sightings[i])
 	}
-	return superseded, nil
+	return found, nil
 }
 
-// merge drops the superseded messages, and adopts the listed ones that can still be in a queue.
-func (q *Queue) merge(listed []work, superseded map[work]bool) {
+// merge drops the superseded messages, notes which absent ones are due, and adopts the listed ones that can still be in a queue.
+func (q *Queue) merge(listed []work, found map[work]finding) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
-	q.ledger.dropParked(func(w work) bool { return superseded[w] })
+	q.ledger.dropParked(func(w work) bool { return found[w] == superseded })
+	q.ledger.dropAbsent(func(a *absence) bool { return found[a.work] == superseded })
+	for _, a := range q.ledger.absent {
+		a.isDue = found[a.work] == due
+	}
 
 	for _, w := range listed {
-		if !superseded[w] && !q.waitQueues.latest.rulesOut(w) {
+		if found[w] != superseded && !q.waitQueues.latest.rulesOut(w) {
 			q.ledger.adopt(w)
 			q.waitQueues.noteUse(w.step, w.parkedAt)
 		}

@@ -30,13 +30,14 @@ type waitQueues struct {
 
 // reading is one count of a source queue and its wait queues.
 type reading struct {
-	at      time.Time             // when it began
-	waiting map[time.Duration]int // messages by the TTL of their wait queue; nil if the broker did not answer
-	backlog bool                  // messages waited for a replica to look at them
+	at       time.Time             // when it began
+	answered bool                  // the source queue was counted
+	waiting  map[time.Duration]int // messages by the TTL of their wait queue; nil if the broker did not answer
+	backlog  bool                  // messages waited for a replica to look at them
 }
 
-// rulesOut reports whether a parked message had left the broker at the time of the reading. Then it was either purged,
-// or delivered to a replica, which tracks it.
+// rulesOut reports whether a parked message was out of sight at the time of the reading. Then it was delivered to a
+// consumer, or it is deleted or stuck: see missing.go.
 func (r reading) rulesOut(w work) bool {
 	hadReturned := r.at.Sub(w.returnsAt()) > transitTime
 
@@ -75,7 +76,7 @@ func (q *Queue) stepsToCount(minAge time.Duration) (steps []time.Duration, isDue
 
 	known := &q.waitQueues
 	usedSinceCount := known.lastUsed.After(known.latest.at.Add(-transitTime))
-	isInUse := usedSinceCount || known.messages > 0 || len(q.ledger.parked) > 0
+	isInUse := usedSinceCount || known.messages > 0 || len(q.ledger.parked) > 0 || len(q.ledger.absent) > 0
 
 	return slices.Sorted(maps.Keys(known.steps)), isInUse && time.Since(known.latest.at) >= minAge
 }
@@ -90,14 +91,14 @@ func (q *Queue) queueNames(steps []time.Duration) (names []string) {
 }
 
 // recordCount takes in the depths of queueNames(steps), which were read from began on.
-func (q *Queue) recordCount(began time.Time, steps []time.Duration, depths map[string]int) {
+func (q *Queue) recordCount(began time.Time, steps []time.Duration, depths map[string]int, anyHangs bool) {
 	ready, answered := depths[q.opts.Name]
-	count := reading{at: began, backlog: ready > 0 || q.opts.Unstarted() > 0}
+	count := reading{at: began, answered: answered, backlog: ready > 0 || q.opts.Unstarted() > 0}
 
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
-	if answered {
+	if answered && !anyHangs { // a wait queue that hangs is not empty
 		count.waiting = map[time.Duration]int{}
 		q.waitQueues.messages = 0
 
@@ -112,7 +113,8 @@ func (q *Queue) recordCount(began time.Time, steps []time.Duration, depths map[s
 	}
 
 	q.waitQueues.latest = count
-	q.ledger.dropParked(count.rulesOut)
+	q.ledger.ruleOut(count)
+	q.ledger.timeAbsences(count)
 }
 
 // InWaitQueues returns how many messages the wait queues held at the latest count, including scheduled tasks.

@@ -34,6 +34,15 @@ func (q *queue) drop(m *message, cause string) {
 // stuckTime is how long a quorum queue waits before it offers a dead letter again (dead_letter_worker_publisher_confirm_timeout).
 const stuckTime = 3 * time.Minute
 
+// StopWorker stops or restarts the worker that moves a queue's dead letters at least once. Without it the queue keeps them, and
+// does not count them as ready.
+func (b *Broker) StopWorker(name string, stopped bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	b.queues[name].workerStopped = stopped
+}
+
 // deadLetter takes a message out of the queue for good: to where its dead-letter exchange leads, or nowhere. With the strategy
 // at-least-once a message that no queue takes is kept until one does (https://www.rabbitmq.com/docs/quorum-queues#dead-lettering).
 func (q *queue) deadLetter(m *message, cause string) {
@@ -44,7 +53,7 @@ func (q *queue) deadLetter(m *message, cause string) {
 	if s.routingKey == "" {
 		keys = append(keys, carbonCopies(&m.properties)...)
 	}
-	if s.deadLetters {
+	if s.deadLetters && !q.workerStopped {
 		targets = q.broker.route(s.exchange, m.properties.Headers, keys...)
 	}
 	targets = slices.DeleteFunc(targets, func(to *queue) bool { // a cycle would never end (https://www.rabbitmq.com/docs/dlx#effects)

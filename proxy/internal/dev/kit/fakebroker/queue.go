@@ -39,6 +39,7 @@ type queue struct {
 	awaitingLeader []func() // start the consumers that were asked for meanwhile
 	lost           []*lostConsumer
 	failsCounts    bool
+	workerStopped  bool // see StopWorker
 	hangsCounts    bool
 }
 

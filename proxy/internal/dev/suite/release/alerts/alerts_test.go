@@ -27,7 +27,7 @@ const pastEvents = "RabbitonceDeadLetters|RabbitonceUnknownOutcomes"
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestRecordedMetricsRaiseTheRightAlerts(t *testing.T) {
-	playThroughRules(t, slices.Concat(situations, backlogSituations, searchSituations))
+	playThroughRules(t, slices.Concat(situations, backlogSituations, searchSituations, missingSituations))
 }
 
 func playThroughRules(t *testing.T, all []situation) {

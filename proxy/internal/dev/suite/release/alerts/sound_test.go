@@ -75,7 +75,7 @@ var orderedWithAPI = []string{"ORDERING=queue", "RABBITMQ_MANAGEMENT_URL=http://
 var longTimeout = []string{"FORWARD_TIMEOUT=10m", "SHUTDOWN_GRACE=11m"}
 
 func TestSoundSetupsGetNoWarningAnywhere(t *testing.T) {
-	setups := slices.Concat(soundSetups, soundReplicas)
+	setups := slices.Concat(soundSetups, soundReplicas, soundRetries)
 	for i := range setups {
 		setups[i].sound = true
 		setups[i].never = anyAlert

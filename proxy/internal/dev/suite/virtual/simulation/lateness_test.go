@@ -164,6 +164,7 @@ func (r *latenessRun) act(step latenessStep) {
 		}
 	case purgeStep:
 		r.purge()
+		r.Command("pause", world.Queue, "--all-replicas", "--for", "5s") // or the purged retries would be reported as missing
 	default:
 		r.publish(step.Action, step.Messages)
 	}

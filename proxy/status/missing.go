@@ -1,0 +1,19 @@
+package status
+
+import "rabbitonce/proxy/internal/base/format"
+
+// retriesAreMissing returns a notice if retries have long been due, although the queue has run empty.
+func retriesAreMissing(s *Snapshot) *Notice {
+	if s.Symptoms.MissingRetries == 0 {
+		return nil
+	}
+
+	return &Notice{
+		What:      "retries have not come back from the broker",
+		Meanwhile: "They are stuck in a wait queue, have expired, were deleted, or another program took them.",
+		Advice: "The log names up to ten. Delete no wait queue: it can hold them although it shows none as ready. " +
+			"Resend only work that your service lacks, with the same ID and body. " +
+			"If none is lacking, `rabbitonce pause QUEUE --all-replicas --for 5s` ends this notice.",
+		Said: "at least " + format.Plural(s.Symptoms.MissingRetries, "message"),
+	}
+}
