@@ -85,6 +85,6 @@ func (f Failure) description() failure.Failure {
 	case f.OfJob:
 		return failure.Failure{Kind: failure.Job, Outcome: f.Outcome, Status: f.Status}
 	default:
-		return failure.Failure{Kind: failure.Request, Outcome: f.Outcome, Status: f.Status}
+		return failure.OfRequest(forward.Result{Outcome: f.Outcome, Status: f.Status, Err: f.err})
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/request/repeat"
 )
 
 // Kind is what kept a message from succeeding.
@@ -48,6 +49,8 @@ type Failure struct {
 	Status  int
 	InDoubt bool // see ReasonName
 
+	// WhyUnknown is set for a request with an unknown outcome.
+	WhyUnknown repeat.Cause
 	// Scheduled means that the service has asked for the message at a later time, which is no sign of trouble.
 	Scheduled bool
 	// Braked means that the brake has held the retry, which then waits for its turn.
@@ -59,10 +62,11 @@ func OfRequest(result forward.Result) Failure {
 	unavailable := result.Status == http.StatusServiceUnavailable // as in maintenance, which operators should see
 
 	return Failure{
-		Kind:      Request,
-		Outcome:   result.Outcome,
-		Status:    result.Status,
-		Scheduled: result.RetryAfter > 0 && !unavailable,
+		Kind:       Request,
+		Outcome:    result.Outcome,
+		Status:     result.Status,
+		WhyUnknown: repeat.CauseOf(result),
+		Scheduled:  result.RetryAfter > 0 && !unavailable,
 	}
 }
 

@@ -20,7 +20,7 @@ func (t *Telemetry) CallExpired(m *message.Message) {
 		"id", m.LogID(),
 		"expiration", m.Expiration,
 		"others_since_last_line", suppressed,
-		"hint", "if calls arrive faster than the service answers, raise FORWARD_CONCURRENCY or add replicas")
+		"hint", "if the service has idle workers, raise FORWARD_CONCURRENCY or add replicas. Otherwise add workers first")
 }
 
 // LastExpiredCall returns the time of the latest such call, or nil.

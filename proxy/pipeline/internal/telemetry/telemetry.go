@@ -24,6 +24,7 @@ import (
 	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/request/duplicaterun"
 	"rabbitonce/proxy/internal/request/failure"
+	"rabbitonce/proxy/internal/request/repeat"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/pipeline/internal/message"
 )
@@ -35,6 +36,7 @@ const rebusDeferrals = "rbs2-defer-count"
 type Telemetry struct {
 	Failures     Failures
 	DuplicateRun duplicaterun.Watch
+	Repeats      repeat.Watch
 
 	cfg           *config.Queue
 	log           *slog.Logger
@@ -91,7 +93,7 @@ func New(
 	return t
 }
 
-// Posted logs the outcome of a request that was made under a claim. next names the step that follows.
+// Posted logs the outcome of a request. next names the step that follows.
 func (t *Telemetry) Posted(m *message.Message, attempt int, res forward.Result, next string) {
 	if res.Status == http.StatusAccepted && res.Outcome == forward.Done {
 		t.warnOnceOf202(m)
