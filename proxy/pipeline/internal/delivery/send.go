@@ -136,10 +136,9 @@ func (s *Sender) newRequest(attemptNumber int, outcomeUnknown bool) (*forward.Re
 	if a.Claim.Lease != nil {
 		request.Lease = a.Claim.Lease
 		request.Permit = s.checkLease
-
-		if a.Claim.Lease.TookOver() {
-			request.Sent = func() { a.reportTakeover(StepPost) } // this replica may crash before the answer, too
-		}
+	}
+	if a.tookOver() || a.unknownOutcomes() > 0 {
+		request.Sent = a.reportSentRepeat // this replica may crash before the answer, too
 	}
 	return request, nil
 }

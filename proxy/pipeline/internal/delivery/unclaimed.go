@@ -37,6 +37,9 @@ func (s *Sender) sendUnclaimed() message.Next {
 
 	rules.cause = s.cause
 	decision := decideOutcome(result, m.Unclaimed, time.Since(m.FirstSeen), rules)
+	if result.Outcome == forward.Unknown {
+		d.Telemetry.Posted(m, m.Unclaimed.Attempts, result, string(decision.Step))
+	}
 	return a.Recorder.recordUnclaimed(decision, result, began)
 }
 
@@ -73,6 +76,7 @@ func (r *Recorder) recordUnclaimed(decision Decision, result forward.Result, beg
 
 	r.noteRetry(result, m.Unclaimed, retryLater.Delay)
 	r.noteDeferral(decision, m.Unclaimed)
+	r.attempt.reportDueRepeat(result, m.Unclaimed)
 	switch decision.recordedClass() {
 	case dedup.WaitDeferred:
 		m.Unclaimed.Deferred++
