@@ -10,6 +10,7 @@ import (
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/replicas"
+	"rabbitonce/proxy/internal/request/repeat"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/jobs"
 	"rabbitonce/proxy/pipeline/internal/consumer"
@@ -36,6 +37,7 @@ type Queue struct {
 	log       *slog.Logger
 	warnings  *warning.Board
 	client    *forward.Client
+	load      *repeat.Load
 	loop      *consumer.Loop
 	source    *consumer.Source
 	deliverer *delivery.Deliverer

@@ -81,6 +81,7 @@ func (q *Queue) Status() status.Queue {
 	s.LastSkippedEmptyBody = q.source.Telemetry.LastSkippedEmptyBody()
 	s.WithoutID = q.source.Telemetry.WithoutID()
 	s.LastRepeatAfterTakeover = q.source.Telemetry.LastRepeatAfterTakeover()
+	s.Repeats = q.repeats()
 	s.Retrying, s.Unclaimable = q.source.Telemetry.Failures.Due(time.Now())
 	s.SlowStore = q.deliverer.Records.SlowStore.Status()
 	s.SetupWarnings = q.warnings.List()

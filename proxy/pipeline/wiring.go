@@ -17,6 +17,7 @@ import (
 	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/internal/request/backlog"
 	"rabbitonce/proxy/internal/request/refusal"
+	"rabbitonce/proxy/internal/request/repeat"
 	"rabbitonce/proxy/internal/request/search"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/pipeline/internal/batching"
@@ -62,6 +63,8 @@ type Shared struct {
 	probeTests wait.Semaphore     // see outage.Options
 	cluster    *failover.Cluster  // nil if RABBITMQ_URL has one host
 	balancer   *failover.Balancer // nil if it has several
+
+	loads map[string]*repeat.Load // by the address of a service
 }
 
 // NewQueue builds a queue with the features that its settings call for, and registers its metrics. It opens no
@@ -80,6 +83,7 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 		log:            log,
 		warnings:       w.warnings,
 		client:         w.client,
+		load:           w.addLoad(),
 		loop:           w.loop,
 		source:         w.source,
 		deliverer:      w.deliverer,

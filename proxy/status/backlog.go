@@ -52,7 +52,7 @@ func fallingBehind(s *Snapshot) *Notice {
 	return &Notice{
 		What:      "the queue is falling behind",
 		Meanwhile: "New messages wait behind a backlog that does not shrink. A TTL or a length limit can delete them.",
-		Remedy: "If requests fail, repair that first. If the service can take more, raise FORWARD_CONCURRENCY or FORWARD_RATE, " +
+		Remedy: "If requests fail, repair that first. If the service has idle workers, raise FORWARD_CONCURRENCY or FORWARD_RATE, " +
 			"or add replicas unless the queue has a single active consumer. During a planned import, wait.",
 		Said: s.backlogText(),
 	}

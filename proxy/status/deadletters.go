@@ -63,6 +63,8 @@ func deadLetters(s *Snapshot) *Notice {
 		notice.Advice += " If it is conflict, compare the message with the first that had its ID. " +
 			failure.ConflictAdvice + "."
 	}
+
+	notice.Advice += s.healthPathAdvice()
 	return notice
 }
 

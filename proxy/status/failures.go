@@ -6,13 +6,12 @@ import (
 	"strings"
 	"time"
 
-	"rabbitonce/dedup"
-	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/request/proxyprobe"
 	"rabbitonce/proxy/internal/request/refusal"
+	"rabbitonce/proxy/internal/request/repeat"
 )
 
 // The conditions in this file are messages that fail or hang.
@@ -62,6 +61,9 @@ func brakeOn(s *Snapshot) *Notice {
 		Said:      details,
 		Since:     brake.Since,
 	}
+	if why := brake.Failure.WhyUnknown; why.IsOwnLimit() {
+		notice.Advice = remedy.Prose(s.Repeats.Settings.Advice(why)) + brakeCommands
+	}
 	if brake.Holds == "retries" {
 		notice.Severity = SeverityWarning // new messages are not slowed down
 		notice.What = "the brake is on for retries: too many attempts failed in a row"
@@ -70,6 +72,10 @@ func brakeOn(s *Snapshot) *Notice {
 		if cause != "" {
 			notice.Cause += ", so retries are held"
 		}
+	}
+
+	if !strings.Contains(brake.Hint, "FORWARD_HEALTH_PATH") {
+		notice.Advice += s.healthPathAdvice()
 	}
 
 	if brake.Yielding {
@@ -110,9 +116,12 @@ func unclaimableMessages(s *Snapshot) *Notice {
 	}
 }
 
-const hangingRemedy remedy.Text = "Check the service for a lock, a full pool or a slow database. " +
-	"`rabbitonce inspect QUEUE` lists the requests in flight. " +
-	"If the work really takes this long, increase FORWARD_CONCURRENCY."
+// timeoutAdvice never advises a higher concurrency, which multiplies the work if requests time out in line.
+func (s *Snapshot) timeoutAdvice() remedy.Text {
+	return remedy.Prose(s.Repeats.Settings.Advice(repeat.Timeout)) +
+		" If they never end, keep the timeout, and check the service for a lock, a full pool or a slow database. " +
+		"`rabbitonce inspect QUEUE` lists the requests in flight."
+}
 
 // hangingRequests returns a notice if a request has long been unanswered, other messages wait, and none succeeds.
 // Until a request has timed out, the work may simply take that long.
@@ -128,13 +137,14 @@ func hangingRequests(s *Snapshot) *Notice {
 		What: "the service accepts requests but does not answer them",
 		Meanwhile: "Other messages wait for a free slot. " +
 			"A request times out after FORWARD_TIMEOUT, and its outcome is then unknown.",
-		Advice: hangingRemedy,
+		Advice: s.timeoutAdvice(),
 		Since:  *s.Oldest,
 	}
 	if !s.hasTimedOut() {
 		notice.Severity = SeverityInfo
 		notice.What = "messages wait behind long requests"
-		notice.Advice = "Nothing, if the work takes this long. To run more at once, increase FORWARD_CONCURRENCY. " +
+		notice.Advice = "Nothing, if the work takes this long. Raise FORWARD_CONCURRENCY only if the service has idle workers: " +
+			"requests that wait for a worker can time out, and run twice. " +
 			"`rabbitonce inspect QUEUE` lists the requests in flight."
 	}
 	return notice
@@ -146,10 +156,8 @@ func (s *Snapshot) hasTimedOut() bool {
 	const shortly = 10 * time.Minute // covers the pause before a retry
 
 	return slices.ContainsFunc(s.Failures, func(f RecentFailure) bool {
-		isUnknown := f.Failure.Kind == failure.Request && f.Failure.Outcome == forward.Unknown ||
-			f.Failure.Reason == dedup.ReasonUnknownOutcome
 		isUnanswered := f.Failure.Status == 0 || proxyprobe.IsGatewayError(f.Failure.Status)
-		return isUnknown && isUnanswered && s.Oldest.Sub(f.At) < shortly
+		return hasUnknownOutcome(f.Failure) && isUnanswered && s.Oldest.Sub(f.At) < shortly
 	})
 }
 
@@ -179,7 +187,7 @@ func onlyRetries(s *Snapshot) *Notice {
 	notice := &Notice{
 		What:      "no message succeeded in the last minute, and messages wait for their next attempt",
 		Meanwhile: "Each message is retried with growing pauses.",
-		Advice:    retriesRemedy,
+		Advice:    retriesRemedy + s.healthPathAdvice(),
 	}
 
 	willBeRetried := func(f RecentFailure) bool { return f.Next != nil && !f.Failure.Scheduled }

@@ -132,6 +132,7 @@ var conditions = slices.Concat(holds, []Condition{
 	{"unclaimable", SeverityWarning, unclaimableMessages, "runbooks/RabbitonceUnclaimable.md"},
 	{"set-aside", SeverityWarning, setAsideMessages, "5-reference/sizing.md#large-messages"},
 	{"unlisted-2xx", SeverityWarning, unlistedAnswers, "3-run/troubleshooting.md#work-is-done-twice"},
+	{"resent", SeverityWarning, resentInDoubt, "runbooks/RabbitonceUnknownOutcomes.md"},
 	{"hanging", SeverityWarning, hangingRequests, "3-run/troubleshooting.md#it-is-slow"},
 	{"slow-failures", SeverityWarning, slowFailures, "3-run/troubleshooting.md#it-is-slow"},
 	{"slow-store", SeverityWarning, storeLimitsSpeed, "5-reference/sizing.md#a-slow-store"},

@@ -8,6 +8,7 @@ import (
 	"rabbitonce/proxy/internal/request/backlog"
 	"rabbitonce/proxy/internal/request/duplicaterun"
 	"rabbitonce/proxy/internal/request/failure"
+	"rabbitonce/proxy/internal/request/repeat"
 	"rabbitonce/proxy/internal/request/sharedid"
 	"rabbitonce/proxy/internal/request/symptom"
 )
@@ -92,6 +93,8 @@ type Queue struct {
 	SharedIDs *sharedid.Report `json:"shared_ids,omitempty"`           // nil until different messages have the same ID
 
 	LastRepeatAfterTakeover *time.Time `json:"last_repeat_after_takeover,omitempty"` // nil until a crash may have doubled work
+
+	Repeats repeat.Report `json:"-"` // after other unknown outcomes
 
 	// LastSkippedEmptyBody is nil until hash makes a duplicate of a message without a body.
 	LastSkippedEmptyBody *time.Time `json:"last_skipped_empty_body,omitempty"`

@@ -1,14 +1,15 @@
 package status
 
-import "time"
+import (
+	"time"
 
-// repeatShownFor is how long a repeat after a takeover has a notice: as long as RabbitonceUnknownOutcomes fires.
-const repeatShownFor = 15 * time.Minute
+	"rabbitonce/proxy/internal/request/repeat"
+)
 
-// repeatedAfterTakeover returns a notice if a crash may have doubled work within repeatShownFor.
+// repeatedAfterTakeover returns a notice if a crash may have doubled work within repeat.ShownFor.
 func repeatedAfterTakeover(s *Snapshot) *Notice {
 	last := s.LastRepeatAfterTakeover
-	if last == nil || time.Since(*last) > repeatShownFor {
+	if last == nil || time.Since(*last) > repeat.ShownFor {
 		return nil
 	}
 

@@ -29,7 +29,7 @@ func tightestLimit(cfg *config.Queue, requestShare float64) (capacityShare float
 		return prefetchShare, fmt.Sprintf("%s, or raise PREFETCH (now %d)", useNearerStore, cfg.Prefetch)
 	default:
 		return slotShare, fmt.Sprintf("%s, or raise FORWARD_CONCURRENCY (now %d): the speed grows in proportion, "+
-			"as far as the service allows", useNearerStore, cfg.Forward.Concurrency)
+			"as long as the service has idle workers", useNearerStore, cfg.Forward.Concurrency)
 	}
 }
 
