@@ -32,7 +32,8 @@ var (
 	errUnknownProtocol = notHTTPError("the answer is not HTTP: " + correctPort)
 	// errNoAnswers is no proof of a wrong port: a service that crashes on every request looks the same.
 	errNoAnswers = notHTTPError("the port closes every connection without an answer: " +
-		"look at the service's log, use fastcgi:// if it is php-fpm's, or " + correctPort)
+		"look at the service's log, use fastcgi:// if it is php-fpm's, or " + correctPort + ". " +
+		"If it is a load balancer whose service is down, set FORWARD_HEALTH_PATH to hold the queue meanwhile")
 )
 
 // notHTTPError returns an error that has exactly this text and wraps ErrNotHTTP.
