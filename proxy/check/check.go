@@ -87,6 +87,8 @@ func Run(ctx context.Context, environ []string, version string, options Options)
 	checks = append(checks, func() []finding { return checkConsumers(ctx, process, cfg) })
 
 	findings := dropRepeats(inParallel(checks))
+	findings = append(findings, adviseOnWorkers(cfg.Queues, findings)...)
+
 	report := newReport(findings)
 	switch {
 	case len(problems) > 0:

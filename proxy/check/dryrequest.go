@@ -19,6 +19,7 @@ import (
 	"rabbitonce/proxy/internal/request/batchcodec"
 	"rabbitonce/proxy/internal/request/hint"
 	"rabbitonce/proxy/internal/request/pace"
+	"rabbitonce/proxy/internal/request/proxyprobe"
 	"rabbitonce/proxy/internal/request/search"
 )
 
@@ -37,8 +38,8 @@ func checkDryRequest(
 		return []finding{noTimeToSend(subject)}
 	}
 
-	verdict, _ := sendDryRequest(ctx, subject, client, queue, request)
-	return blameTimeout(ctx, subject, []finding{verdict})
+	verdict, result := sendDryRequest(ctx, subject, client, queue, request)
+	return blameTimeout(ctx, subject, []finding{allowForInvalidSample(verdict, result)})
 }
 
 func noTimeToSend(subject findingSubject) finding {
@@ -103,11 +104,25 @@ func sendDryRequest(
 
 	verdict.Remedy = withoutOverlap(verdict.Remedy, result.Status, client, &queue.Forward)
 
+	if verdict.Level >= levelWarn && queue.Forward.HealthPath == "" && suggestsOutage(result) {
+		verdict.Remedy += ". " + proxyprobe.UnnoticedRemedy
+	}
+	if result.Outcome == forward.Done {
+		verdict.timing = &dryTiming{address: client.Address(), target: client.Target(), took: result.Elapsed, timeout: queue.Forward.Timeout}
+	}
+
 	answered := result.Status != 0
 	if answered {
 		verdict.Message += " (" + describeAnswer(result, client.Redact) + ")"
 	}
 	return verdict, result
+}
+
+// suggestsOutage reports whether the service, or a load balancer in its place, has answered 503 or hung up.
+func suggestsOutage(result forward.Result) bool {
+	unanswered := result.Outcome == forward.Unknown && result.Status == 0
+	hungUp := unanswered && !errors.Is(result.Err, forward.ErrTimeout)
+	return hungUp || result.Status == http.StatusServiceUnavailable
 }
 
 // postDryRequest sends the dry request as a single message. It returns the finding and the result behind it.
@@ -195,7 +210,8 @@ func judgeSuccess(subject findingSubject, message string, body []byte) finding {
 }
 
 const unsentRemedy = "give the sample every field that the settings name. " +
-	"It has no AMQP headers or properties, so put fixed text in place of their placeholders for this check"
+	"It has no AMQP headers or properties, so put fixed text in place of their placeholders for this check. " +
+	"To see how the service refuses a message, use a complete sample with an unknown product or customer"
 
 const bodyRemedy = "send a body that the service accepts (a template in FORWARD_BODY can make a form, XML or other JSON of it)"
 

@@ -78,6 +78,8 @@ type finding struct {
 
 	refusedUser string // the broker user that lacks a permission, if that is the finding
 
+	timing *dryTiming // set in the verdict on a dry request that has succeeded
+
 	// For dropRepeats:
 	headline       string // Message without the error that it quotes
 	ifOthersOn     string // the finding matters only if this queue has consumers other than the replicas

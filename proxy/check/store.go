@@ -18,7 +18,7 @@ const (
 	storeSubject  = findingSubject("store")
 	acceptsClaims = "accepts claims and results"
 
-	slowStoreRemedy = "use a store that is nearer, or raise FORWARD_CONCURRENCY as far as the service allows"
+	slowStoreRemedy = "use a store that is nearer, or raise FORWARD_CONCURRENCY as long as the service has idle workers"
 )
 
 // checkStore checks that the store accepts claims, and how its servers are configured. rate is the expected number of
