@@ -31,12 +31,19 @@ func (p *post) errorExcerpt(text []byte, origin Origin) []byte {
 }
 
 // withShortStrings brings the end of an application's long JSON answer into the excerpt. An ERP, for example, sends its
-// traceback before its message.
+// traceback before its message. A handler usually begins with its message, which stays whole if the end is out of reach.
 func (p *post) withShortStrings(text []byte) []byte {
 	if p.request.Diagnose || p.request.Batch != 0 || len(text) <= maxExcerpt {
 		return text
 	}
-	return readable.ShortenStrings(p.withoutSecrets(text, len(text)), maxExcerpt) // a cut could split a secret
+
+	short := readable.ShortenStrings(p.withoutSecrets(text, len(text)), maxExcerpt) // a cut could split a secret
+
+	callsApplication := p.client.config.LookupText != "" || p.client.config.Template != nil
+	if len(short) > maxExcerpt && !callsApplication {
+		return text
+	}
+	return short
 }
 
 // failTextExcerpt is like excerpt for a body that contains FORWARD_FAIL_TEXT. It shows the error, not the page before it.

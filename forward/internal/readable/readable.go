@@ -1,7 +1,7 @@
 // Package readable prepares the body of an error response for an operator, who gets to see only its beginning.
 //
 // In a dead letter's x-rabbitonce-response, a redirect begins with its Location, without the query. A web page or a
-// traceback can be reduced to the error in its first 64 KiB. Long strings of JSON lose their middle.
+// traceback can be reduced to the error in its first 64 KiB. Long strings of JSON can lose their middle.
 package readable
 
 import (
