@@ -3,12 +3,13 @@
 //
 // Beside its messages, each replica makes these calls:
 //
-//   - An idle queue makes none. With a search, it makes two an hour.
+//   - An idle queue makes none. With a search, it makes two an hour, or twelve if its session can end when idle.
 //   - A quiet queue asks its health path before each last attempt, which under FORWARD_ON_UNKNOWN=deadletter is every
 //     attempt. With a search, it makes two calls after each success.
 //   - A backlog causes none. With a search, it causes at most one in 50.
-//   - A rejection or a failure causes one health check, if there is a health path.
-//   - An unknown outcome causes one health check, and about five calls for a search or three for a lookup.
+//   - A rejection or a failure causes one health check, if there is a health path. A slow rejection can cause a search.
+//   - An unknown outcome causes one health check, and about five calls for a search or three for a lookup. Under a rate,
+//     a lookup takes four, or six with a login.
 //   - An outage causes one every 2 seconds. Under a rate, failing answers slow that after three minutes, down to one a
 //     minute.
 //

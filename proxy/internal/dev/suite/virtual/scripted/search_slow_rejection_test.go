@@ -52,6 +52,18 @@ func TestASlowRejectionKeepsItsDoubt(t *testing.T) {
 		app.wantExact(ids...)
 	})
 
+	runSearch(t, "a retry makes it correctable if the search has lagged", func(w *world.World, app *searchApp) {
+		app.startRefusing(errorStyle{refusal: slow})
+		app.set(searchFaults{lag: 20 * time.Second})
+		w.Publish("bad")
+		app.keepBusy(15)
+		w.WantText("the edit", correct(w, nil, "--yes").Stderr, "may have processed the original body")
+
+		w.Command("dead-letters", "retry", world.Queue, deadLetterNames(w)[0])
+		app.keepBusy(240)
+		wantCorrected(w)
+	})
+
 	for name, reply := range map[string]world.Reply{
 		"422":             {Status: http.StatusUnprocessableEntity, Delay: slow.Delay},
 		"Delivery-Action": slowAction("reject"),
