@@ -256,7 +256,7 @@ func recordText(detail deadletters.Detail) string {
 	case detail.Record == nil:
 		return "none"
 	case detail.NotFound:
-		return detail.Record.State + ", after an unknown outcome: the search did not find its work"
+		return detail.Record.State + ", after an unknown outcome: no search has found its work"
 	case detail.Record.EverUnknown:
 		return detail.Record.State + ", after an unknown outcome: the service may have done the work"
 	}

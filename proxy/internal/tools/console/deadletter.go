@@ -111,7 +111,7 @@ func (p *deadLetterPage) causeCard() g.Node {
 	return h.Section(h.Class("card"),
 		h.H2(g.Text("What happened")),
 		p.explanation(),
-		g.If(p.detail.NotFound, h.P(g.Text("An outcome was unknown, but the search did not find its work."))),
+		g.If(p.detail.NotFound, h.P(g.Text("An outcome was unknown, but no search has found its work."))),
 		g.If(causeIsExtract, quotation("Cause", p.detail.Cause)),
 		quotation("The service's answer", p.detail.Response),
 		quotation("Error", p.detail.Error),

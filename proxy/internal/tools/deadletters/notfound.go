@@ -12,7 +12,7 @@ import (
 // A dead letter may be corrected despite an unknown outcome, if the search has not found its work. The correction keeps
 // the ID, the mark and the record, so a replica searches again before it sends it.
 
-const lateOriginalRisk = "an outcome was unknown, but the search did not find the work. It is searched for again before " +
+const lateOriginalRisk = "an outcome was unknown, but no search has found the work. It is searched for again before " +
 	"the correction is sent. If the service is still working on the original, or the correction changes a value " +
 	"that the search uses, both can be saved"
 

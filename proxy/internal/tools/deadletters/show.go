@@ -26,7 +26,7 @@ type Detail struct {
 	Record        *inspect.RecordInfo `json:"record"`                   // nil if there is none, or after a problem
 	RecordProblem string              `json:"record_problem,omitempty"` // why the store could not be asked
 
-	NotFound bool `json:"not_found,omitempty"` // an outcome was unknown, but a search after the last request found no work
+	NotFound bool `json:"not_found,omitempty"` // an outcome was unknown, but no search has found the work
 
 	Edit      EditRule `json:"edit"`
 	CanBeDone bool     `json:"can_be_done"` // MarkDone would accept it

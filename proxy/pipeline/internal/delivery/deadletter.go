@@ -36,15 +36,13 @@ func (r *Recorder) deadLetter(reason dedup.Reason, result *forward.Result) messa
 	deadLetter := r.newDeadLetter(reason, result)
 	deadLetter.KeepRecord = a.Claim.Record.EverUnknown || outcomeUnknown // the work may be done: keep stopping duplicates
 
+	// A search right after a slow rejection could not see its late commit. The correction's own search comes later.
+	isOnlyDoubt := slowRejection && !a.Message.InDoubt
+	deadLetter.NotFound = isOnlyDoubt || a.lookup.searchedInVain(reason)
+
 	if err := d.Records.markDead(a.AbortCtx, a.Claim.Lease, reason, deadLetter.DeadID, outcomeUnknown); err != nil {
 		return r.afterFailedWrite(err)
 	}
-
-	if slowRejection && !a.Claim.Record.EverUnknown { // otherwise deadLetterUnlessDone has just searched
-		a.lookup.searchAfterSlowRejection()
-	}
-
-	deadLetter.NotFound = a.lookup.searchedInVain(reason)
 	return d.DeadLetters.Publish(a.DrainCtx, a.Message, deadLetter)
 }
 

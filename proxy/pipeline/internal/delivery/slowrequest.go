@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"errors"
+	"net/http"
 	"time"
 
 	"rabbitonce/dedup"
@@ -69,6 +70,15 @@ func (r *Recorder) doubtIfSlow(result forward.Result, decision Decision) (forwar
 		a.claimer.grantExtraAttempt()
 	}
 	return result, decision
+}
+
+// isSlowRejection reports whether the work may be committed despite a rejection, because a gateway can also give up
+// with 400. The record then keeps the doubt, so that a duplicate, a redrive or a correction searches first.
+//
+// Only the service itself declines a payment, or finds the content unprocessable.
+func (a *Attempt) isSlowRejection(result forward.Result) bool {
+	isFromService := result.Status == http.StatusPaymentRequired || result.Status == http.StatusUnprocessableEntity
+	return result.Outcome == forward.Reject && !isFromService && a.mayCommitLate(result)
 }
 
 // extendIfSlow returns how long the record must wait after a request. ordinary is the wait that its outcome calls for.

@@ -118,7 +118,7 @@ func TestAnInvalidOrderIsRejectedWithItsCauseAndCanBeCorrected(t *testing.T) {
 			w.WantFinished(slices.Repeat([]string{"bad rejected"}, c.copies)...)
 			for _, name := range deadLetterNames(w) {
 				shown := w.Command("dead-letters", "show", world.Queue, name).Stdout
-				w.WantText("the dead letter", shown, invalidCause, "the search did not find its work")
+				w.WantText("the dead letter", shown, invalidCause, "no search has found its work")
 			}
 
 			wantCorrected(w)

@@ -39,6 +39,18 @@ func TestASlowRejectionKeepsItsDoubt(t *testing.T) {
 		w.WantFinished("late rejected")
 	})
 
+	runSearch(t, "a correction searches first", func(w *world.World, app *searchApp) {
+		app.startWithWitness(atDefaultTimes...)
+		app.lockOnce(slow, 50*time.Second)
+		w.Publish("late")
+		time.Sleep(15 * time.Second)
+		wantCorrected(w)
+		time.Sleep(time.Minute)
+
+		app.wantItems("late", 1)
+		w.WantFinished("late unknown-outcome")
+	})
+
 	runSearch(t, "invalid orders stay correctable under a slow rate", func(w *world.World, app *searchApp) {
 		app.startRefusing(errorStyle{refusal: slow}, "FORWARD_RATE=0.5")
 		ids := world.IDs("bad", 3)
@@ -52,15 +64,11 @@ func TestASlowRejectionKeepsItsDoubt(t *testing.T) {
 		app.wantExact(ids...)
 	})
 
-	runSearch(t, "a retry makes it correctable if the search has lagged", func(w *world.World, app *searchApp) {
+	runSearch(t, "it is correctable while the search lags", func(w *world.World, app *searchApp) {
 		app.startRefusing(errorStyle{refusal: slow})
 		app.set(searchFaults{lag: 20 * time.Second})
 		w.Publish("bad")
 		app.keepBusy(15)
-		w.WantText("the edit", correct(w, nil, "--yes").Stderr, "may have processed the original body")
-
-		w.Command("dead-letters", "retry", world.Queue, deadLetterNames(w)[0])
-		app.keepBusy(240)
 		wantCorrected(w)
 	})
 
