@@ -75,8 +75,9 @@ func TestAStallCausesNoBurstAtALowRate(t *testing.T) {
 
 func TestASteadilySlowStoreDoesNotLowerALowRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for rate, claimTime := range map[float64]time.Duration{9: 50 * time.Millisecond, 50: 19 * time.Millisecond} {
+		for rate, claimTime := range map[float64]time.Duration{1: 300 * time.Millisecond, 9: 100 * time.Millisecond, 50: 19 * time.Millisecond} {
 			p := pace.New(rate, nil)
+			pacedRequest(t, p, claimTime)
 			pacedRequest(t, p, claimTime)
 
 			began := pacedRequest(t, p, claimTime)

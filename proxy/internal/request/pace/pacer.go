@@ -68,6 +68,7 @@ type Pacer struct {
 	searchWasLast bool           // the latest request came from the line of searches
 	idleAfter     time.Time      // a caller that arrives later than this finds the queue idle
 	restarts      bool           // the schedule begins again with the next request
+	lastDelay     time.Duration  // how far the latest request was behind its time
 
 	mu          sync.Mutex
 	next        time.Time // earliest start of the next request, apart from calls
@@ -205,7 +206,10 @@ func (p *Pacer) advanceSchedule() {
 		p.next = now
 		p.restarts = false
 	}
+
+	delay := now.Sub(p.next)
 	p.next = latest(p.next, now.Add(-p.slack())).Add(p.interval)
+	p.lastDelay = delay
 
 	p.searchWasLast = p.line == p.searches
 	p.idleAfter = p.next
@@ -219,7 +223,7 @@ func (p *Pacer) slack() time.Duration {
 	if p.interval <= highRateInterval {
 		return pacerSlack
 	}
-	return min(p.interval, lowRateSlack)
+	return min(p.interval, max(lowRateSlack, p.lastDelay)) // a delay that recurs is a slow store, and no stall
 }
 
 // RestartSchedule puts a full interval after the next request, however late that request is. Time in which the queue
