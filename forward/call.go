@@ -91,6 +91,7 @@ func (c *Client) beginCall(ctx context.Context, source headerSource) (context.Co
 func (c *Client) obeyRateLimit(status int, header http.Header) {
 	if pause := c.requestedPause(status, header); pause > 0 {
 		c.turns.Pause(pause)
+		c.callsPausedUntil.Store(new(time.Now().Add(pause)))
 	}
 }
 

@@ -116,7 +116,6 @@ func (c *Client) awaitsProof() bool { return c.sessions != nil && c.sessions.mad
 func (c *Client) slowFailingChecks(answer healthAnswer) {
 	if answer.passed {
 		c.healthFailures.Store(0)
-		c.warnings.board.Clear(limitedHealthWarning)
 		return
 	}
 

@@ -15,8 +15,9 @@ import (
 // If the check fails with another status, such as 404, the queue waits until it passes. A 5xx holds the queue only with
 // a rate, login or lookup. A 429 or a Retry-After is no denial.
 //
-// Rejections wait for their check in their worker slots. So a refused check pauses the next only if there is a session,
-// whose unnoticed end would turn good messages into dead letters.
+// Rejections wait for their check in their worker slots, also through a rate limit's pause, because an unnoticed end of
+// the login would turn good messages into dead letters. Only the check after a 422 without a session causes no pause:
+// no service answers a bad token with that status.
 
 const limitedHealthWarning = "a rate limit refuses health checks: rejections wait for them, and hold up other messages"
 
@@ -25,6 +26,8 @@ const (
 	plainReviewTimeout = 5 * time.Second
 	// A health path that has once needed slowHealth gets the whole callTimeout, or its denials could be missed.
 	slowHealth = 3 * time.Second
+	// briefPause is a wait for a rate limit that is not worth a warning.
+	briefPause = 5 * time.Second
 )
 
 // reviewRejection turns a rejection by status into a failure if the request's login has ended.
@@ -34,7 +37,7 @@ func (p *post) reviewRejection(ctx context.Context, result *Result) {
 		return
 	}
 
-	answer := p.checkHealthAfterAnswer(ctx)
+	answer := p.checkHealthAfterAnswer(ctx, result.Status)
 	if answer.deniesAccess() {
 		result.Outcome = Fail
 	}
@@ -51,7 +54,7 @@ func (p *post) reviewSuccess(ctx context.Context, result *Result) {
 		return
 	}
 
-	answer := p.checkHealthAfterAnswer(ctx)
+	answer := p.checkHealthAfterAnswer(ctx, result.Status)
 	if !answer.passed {
 		result.override(Unknown, errors.New("the status does not count as done, because its session then failed the health check"))
 		result.Answer = nil
@@ -59,20 +62,22 @@ func (p *post) reviewSuccess(ctx context.Context, result *Result) {
 }
 
 // checkHealthAfterAnswer returns a health check with the request's own headers. Concurrent requests share one.
-func (p *post) checkHealthAfterAnswer(ctx context.Context) healthAnswer {
+func (p *post) checkHealthAfterAnswer(ctx context.Context, status int) healthAnswer {
+	hasSession := p.client.sessions != nil || p.headers.hasCookie()
+	mayPause := hasSession || status != http.StatusUnprocessableEntity
 	sentBefore := p.client.healthChecks.Load()
 
-	answer := p.client.shareHealthCheck(ctx, p.headers)
+	answer := p.client.shareHealthCheck(ctx, p.headers, mayPause)
 	if answer.passed && answer.number <= sentBefore { // that check began before the answer, so the login may have ended in between
-		answer = p.client.shareHealthCheck(ctx, p.headers)
+		answer = p.client.shareHealthCheck(ctx, p.headers, mayPause)
 	}
 	return answer
 }
 
 // shareHealthCheck waits for the health check with these headers that is running or awaits its turn, or else sends one.
-func (c *Client) shareHealthCheck(ctx context.Context, headers *queueHeaders) healthAnswer {
+func (c *Client) shareHealthCheck(ctx context.Context, headers *queueHeaders, mayPause bool) healthAnswer {
 	shared := c.reviews.DoChan(fmt.Sprintf("%p", headers), func() (any, error) {
-		return c.sendReview(ctx, headers), nil
+		return c.sendReview(ctx, headers, mayPause), nil
 	})
 
 	select {
@@ -83,21 +88,21 @@ func (c *Client) shareHealthCheck(ctx context.Context, headers *queueHeaders) he
 	}
 }
 
-func (c *Client) sendReview(ctx context.Context, headers *queueHeaders) healthAnswer {
+func (c *Client) sendReview(ctx context.Context, headers *queueHeaders, mayPause bool) healthAnswer {
 	if c.isPlain() && !c.healthWasSlow.Load() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, plainReviewTimeout)
 		defer cancel()
 	}
 
-	if c.sessions == nil && !headers.hasCookie() {
-		return c.sendHealth(ctx, fixed(headers))
-	}
-
-	answer := c.checkHealthWith(ctx, fixed(headers))
-	if !answer.passed && c.requestedPause(answer.Status, answer.Header) > 0 {
+	if pauseEnd := c.callsPausedUntil.Load(); pauseEnd != nil && time.Until(*pauseEnd) > briefPause {
 		c.warnings.board.Warn(limitedHealthWarning,
 			"hint", "raise the service's limit for FORWARD_HEALTH_PATH, or set FORWARD_RATE below it")
+		defer c.warnings.board.Clear(limitedHealthWarning)
 	}
-	return answer
+
+	if !mayPause {
+		return c.sendHealth(ctx, fixed(headers))
+	}
+	return c.checkHealthWith(ctx, fixed(headers))
 }

@@ -14,7 +14,7 @@
 //     minute.
 //
 // A call has 10 seconds for its answer. With a rate, login or lookup, a 429's Retry-After delays the next one, by at
-// most a minute. The command retry-now ends that wait. Without a login or cookie, the check after a rejection causes none.
+// most a minute. The command retry-now ends that wait. Without a login or cookie, the check after a 422 causes none.
 //
 // These requests can exceed the rate:
 //

@@ -52,6 +52,34 @@ func TestWithASessionALimitedHealthPathIsNamedUntilItPasses(t *testing.T) {
 	}
 }
 
+func TestALimitedHealthPathDoesNotHideTheEndOfAFixedToken(t *testing.T) {
+	runPlainShop(t, "it is answered with 400", withFixedToken, func(_ *testing.T, w *world.World, app *shop) {
+		app.start("FORWARD_RATE=10", "FORWARD_ON_UNKNOWN=retry")
+		app.publishEach(time.Second, "first")
+
+		limited := answering("/me", limitedFor("30"))
+		limited.denied = world.Always(world.Reply{Status: http.StatusBadRequest})
+		app.set(limited)
+		app.revoke()
+		w.Publish(world.IDs("good", 20)...)
+		time.Sleep(29 * time.Second)
+
+		w.Want("more dead letters than worker slots", deadLetterCount(w) > 4, false)
+	})
+}
+
+func TestALimitedHealthPathForWhichNothingWaitsCausesNoWarning(t *testing.T) {
+	runPlainShop(t, "one rejection", loggingInAtTheShop, func(_ *testing.T, w *world.World, app *shop) {
+		app.start("FORWARD_RATE=10", "FORWARD_ON_UNKNOWN=retry")
+		app.publishEach(time.Second, "first")
+		app.set(answering("/me", limitedFor("60")))
+		app.publishEach(5*time.Second, "declined")
+
+		w.WantFinished("declined rejected")
+		w.WantLogged(0, limitedHealthWarning)
+	})
+}
+
 func TestTheFirstDeadLetterKeepsItsAnswerDuringAShutdown(t *testing.T) {
 	runPlainShop(t, "its health check awaits a turn", withFixedToken, func(_ *testing.T, w *world.World, app *shop) {
 		r := app.start("FORWARD_RATE=0.1")
