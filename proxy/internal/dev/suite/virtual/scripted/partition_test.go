@@ -163,7 +163,7 @@ func TestAnIdleReplicaOfASoundClusterAddsOneConnection(t *testing.T) {
 		serveNodes(w)
 		startOnFirstNode(w)
 
-		time.Sleep(5 * time.Minute)
+		time.Sleep(5*time.Minute + 15*time.Second) // between two counts, whose connection is open only briefly
 		w.WantLogged(0, leavesNode)
 		w.Want("connections to the second node", len(w.Net.Legs("", nodeAddresses[1])), 1)
 		w.Want("connections to the third node", len(w.Net.Legs("", nodeAddresses[2])), 0)
