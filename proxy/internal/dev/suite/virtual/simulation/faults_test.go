@@ -57,11 +57,13 @@ const (
 	faultServiceDown
 	faultServiceCut
 	faultKinds = iota
+
+	faultLogout faultKind = faultKinds // only an application has sessions
 )
 
 var faultNames = [...]string{
 	"kill", "terminate", "freeze", "cut broker", "stall broker", "lose broker", "stop broker", "kill broker", "cancel", "alarm",
-	"store away", "store silent", "store slow", "store loses", "service down", "service cut",
+	"store away", "store silent", "store slow", "store loses", "service down", "service cut", "logout",
 }
 
 // hitsOne reports whether the fault affects only one replica.
@@ -113,6 +115,10 @@ type awaited struct {
 
 // plant has every fault happen in its time.
 func (w *simulation) plant() {
+	w.mu.Lock()
+	w.faultsLeft += len(w.schedule.faults)
+	w.mu.Unlock()
+
 	for i := range w.schedule.faults {
 		f := &w.schedule.faults[i]
 		w.work.Go(func() {
@@ -135,6 +141,31 @@ func (w *simulation) plant() {
 	}
 }
 
+// plantOn has a further fault hit a replica, counted from now.
+func (w *simulation) plantOn(name string, f simFault) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	f.slot = slices.IndexFunc(w.slots, func(r *replica) bool { return r.name == name })
+	if f.slot < 0 || w.stopping {
+		return
+	}
+
+	w.faultsLeft++
+	w.work.Go(func() {
+		time.Sleep(f.after)
+		w.inject(&f)
+	})
+}
+
+// hasFaultSince reports whether a fault is going on, or has ended after this time.
+func (w *simulation) hasFaultSince(t time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	return w.faultsActive > 0 || slices.ContainsFunc(w.history.Faults, func(f judge.Fault) bool { return f.Span.To.After(t) })
+}
+
 // happened counts a instant down.
 func (w *simulation) happened(m instant) {
 	w.mu.Lock()
@@ -155,6 +186,7 @@ func (w *simulation) happened(m instant) {
 func (w *simulation) inject(f *simFault) {
 	w.mu.Lock()
 	r := w.slots[f.slot]
+	w.faultsActive++
 	w.mu.Unlock()
 	w.logf("FAULT %v on %s for %v (all %t)", f.kind, r.name, f.span, f.all)
 	began := time.Now()
@@ -163,7 +195,8 @@ func (w *simulation) inject(f *simFault) {
 	defer func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.faultsOver++
+		w.faultsActive--
+		w.faultsLeft--
 	}()
 	for _, part := range partsOf(f.kind) {
 		entry := judge.Fault{Kind: fmt.Sprint(f.kind), Part: part, Span: judge.Span{From: began, To: time.Now()}}
@@ -186,7 +219,7 @@ func partsOf(k faultKind) []judge.Part {
 		return []judge.Part{judge.PartStore, judge.PartBroker, judge.PartService}
 	case faultStoreAway, faultStoreSilent, faultStoreSlow, faultStoreLoses:
 		return []judge.Part{judge.PartStore}
-	case faultServiceDown, faultServiceCut:
+	case faultServiceDown, faultServiceCut, faultLogout:
 		return []judge.Part{judge.PartService}
 	}
 	return []judge.Part{judge.PartBroker}
@@ -230,6 +263,8 @@ func (w *simulation) act(f *simFault, r *replica) {
 		w.Net.Refuse(world.ServiceAddress, false)
 	case faultServiceCut:
 		w.cut(w.someLegs(host, world.ServiceAddress, f.variant))
+	case faultLogout:
+		w.app.endSessions()
 	default:
 		w.breakStore(f, host)
 	}

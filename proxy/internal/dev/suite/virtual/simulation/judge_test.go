@@ -52,9 +52,9 @@ func (w *simulation) isQuiet() bool {
 		return false
 	}
 	w.mu.Lock()
-	over := w.faultsOver
+	faultsLeft := w.faultsLeft
 	w.mu.Unlock()
-	return over == len(w.schedule.faults) && w.Broker.Uncommitted() == 0 && w.whatIsLeft() == ""
+	return faultsLeft == 0 && w.Broker.Uncommitted() == 0 && w.whatIsLeft() == ""
 }
 
 // whatIsLeft names the queues that messages are in, but for the dead letters.
@@ -108,6 +108,12 @@ func (w *simulation) judge() simResult {
 		}
 	}
 	h.End = time.Now()
+
+	if s.app != nil {
+		w.judgeBooks()
+		return simResult{problems: w.problems, story: w.story, events: w.events}
+	}
+
 	result := simResult{problems: w.problems, story: w.story, report: judge.Check(h)}
 	for _, v := range result.report.Violations {
 		result.problems = append(result.problems, v.String())

@@ -58,6 +58,7 @@ func playScenario(t *testing.T, s *scenario) (problems []string, log []world.Lin
 		time.Sleep(10 * time.Second)
 	}
 	p.judge()
+	p.wantNoUntrueNotice()
 	return p.problems, p.Logs()
 }
 

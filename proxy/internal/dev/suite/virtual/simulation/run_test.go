@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -27,26 +28,31 @@ type simulation struct {
 	schedule  *schedule
 	loud      bool // the program's own log goes into the trace
 	service   *simService
+	app       *application // answers in place of the service; may be nil
+	operator  *operator    // of the application
 	store     storeState
 	work      sync.WaitGroup // the publisher, faults, and what waits for the end of a replica
 	published chan struct{}  // closed when all messages are
 
-	starting   sync.Mutex // held while a replica starts
-	mu         sync.Mutex
-	random     *rand.Rand
-	story      []string
-	problems   []string
-	history    judge.History
-	slots      []*replica // the latest of each
-	awaited    []*awaited
-	faultsOver int
-	stopping   bool // nothing is started any more
+	starting     sync.Mutex // held while a replica starts
+	mu           sync.Mutex
+	random       *rand.Rand
+	story        []string
+	problems     []string
+	history      judge.History
+	slots        []*replica // the latest of each
+	awaited      []*awaited
+	events       []string // for the tally
+	faultsLeft   int      // planted, and not over
+	faultsActive int
+	stopping     bool // nothing is started any more
 }
 
 // simResult is what became of a run.
 type simResult struct {
 	problems []string
 	story    []string
+	events   []string
 	report   judge.Report
 }
 
@@ -61,8 +67,16 @@ func simulate(t *testing.T, s *schedule, loud bool) simResult {
 		Latency: func(way int) func() time.Duration { return simLatency(rand.New(rand.NewPCG(s.seed, uint64(way)+1000))) },
 	})
 	w.service = newSimService(w)
-	w.Declare(world.Queue, amqp.Table{"x-queue-type": map[bool]string{true: "quorum", false: "classic"}[s.quorum]})
-	w.Net.Serve(world.ServiceAddress, w.service.serve)
+	w.Declare(world.Queue, s.queueArguments())
+
+	serve, settle := w.service.serve, w.settle
+	if s.app != nil {
+		w.app = newApplication(w)
+		w.operator = &operator{world: w, cases: map[string]*operatorCase{}}
+		serve, settle = w.app.serve, w.settleOrders
+	}
+
+	w.Net.Serve(world.ServiceAddress, serve)
 	w.ageReplicaList()
 	for slot := range w.slots {
 		w.start(slot, nil)
@@ -70,9 +84,20 @@ func simulate(t *testing.T, s *schedule, loud bool) simResult {
 	w.work.Go(func() { defer close(w.published); w.publish() })
 	w.plant()
 	w.playPauses()
-	w.settle()
+	settle()
 	w.end()
 	return w.judge()
+}
+
+func (s *schedule) queueArguments() amqp.Table {
+	arguments := amqp.Table{"x-queue-type": "classic"}
+	if s.quorum {
+		arguments["x-queue-type"] = "quorum"
+	}
+	if s.app != nil && s.app.ordering != "none" && s.replicas > 1 {
+		arguments["x-single-active-consumer"] = true
+	}
+	return arguments
 }
 
 // simLatency is that of a network nearby, with a hiccup now and then.
@@ -136,7 +161,7 @@ func (w *simulation) isDead(r *replica) bool {
 }
 
 // start runs a replica in a slot, after the one before has ended, unless another was started there.
-func (w *simulation) start(slot int, before *replica) {
+func (w *simulation) start(slot int, before *replica, settings ...string) {
 	w.starting.Lock()
 	defer w.starting.Unlock()
 	w.mu.Lock()
@@ -167,7 +192,7 @@ func (w *simulation) start(slot int, before *replica) {
 				}
 			}}, nil
 		}
-	})
+	}, settings...)
 	w.mu.Lock()
 	w.slots[slot] = r
 	w.mu.Unlock()
@@ -195,15 +220,19 @@ func (w *simulation) bury(r *replica, killed bool) {
 }
 
 func (w *simulation) logOf(replica string) *slog.Logger {
+	guard := noticeGuard{world: w, replica: replica}
 	if !w.loud {
-		return slog.New(slog.DiscardHandler)
+		return slog.New(guard)
 	}
-	return slog.New(slog.NewTextHandler(storyWriter{w, replica}, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+
+	withoutTime := func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == slog.TimeKey {
 			return slog.Attr{}
 		}
 		return a
-	}}))
+	}
+	story := slog.NewTextHandler(storyWriter{w, replica}, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: withoutTime})
+	return slog.New(slog.NewMultiHandler(story, guard))
 }
 
 type storyWriter struct {
@@ -236,7 +265,7 @@ func (w *simulation) publish() {
 	slices.SortStableFunc(all, func(a, b publication) int { return int(a.at - b.at) })
 	for _, p := range all {
 		w.Until(p.at)
-		body := "body of " + p.message.id
+		body := cmp.Or(p.message.body, "body of "+p.message.id)
 		if p.conflict {
 			if !w.awaitTried(p.message.id) {
 				continue

@@ -25,6 +25,8 @@ type schedule struct {
 	slowCommit bool
 	braked     bool
 	batches    bool
+	untrue     []string // the names of notices that must not appear
+	app        *appPlan // nil: the service follows the answers of the messages
 }
 
 // simMaxAttempts is RETRY_MAX_ATTEMPTS and FORWARD_UNKNOWN_MAX: more than what a message has to fail and all faults together
@@ -34,6 +36,7 @@ const simMaxAttempts = 14
 // simMessage is one ID: when it is published, each time, and what the service does with it.
 type simMessage struct {
 	id       string
+	body     string          // empty: one that names the ID
 	at       []time.Duration // the first, and the duplicates
 	conflict time.Duration   // when a copy with another body comes; 0: none does
 	destiny  judge.Destiny
@@ -64,7 +67,7 @@ const (
 // draw makes the schedule of a seed.
 func draw(seed uint64) *schedule {
 	r := rand.New(rand.NewPCG(seed, 0x5eed))
-	s := &schedule{seed: seed, quorum: r.IntN(3) > 0, replicas: 1 + r.IntN(3), slowCommit: r.IntN(2) == 0}
+	s := &schedule{seed: seed, quorum: r.IntN(3) > 0, replicas: 1 + r.IntN(3), slowCommit: r.IntN(2) == 0, untrue: untrueNotices}
 	s.policy = pick(r, judge.Retry, judge.Retry, judge.DeadLetter, judge.Lookup)
 	s.timeout = pick(r, 1*time.Second, 2*time.Second, 5*time.Second, 10*time.Second)
 	s.lease = pick(r, 2*time.Second, 3*time.Second, 6*time.Second)
@@ -89,22 +92,26 @@ func between(r *rand.Rand, from, to time.Duration) time.Duration {
 	return from + time.Duration(r.Int64N(int64(to-from)+1))
 }
 
+// set adds a setting. Of two with one name, the later holds.
+func (s *schedule) set(name string, value any) {
+	s.environ = append(s.environ, fmt.Sprintf("%s=%v", name, value))
+}
+
 func (s *schedule) drawEnviron(r *rand.Rand) {
 	concurrency := 1 + r.IntN(6)
-	set := func(name string, value any) { s.environ = append(s.environ, fmt.Sprintf("%s=%v", name, value)) }
-	set("DEDUP_LEASE", s.lease)
-	set("FORWARD_TIMEOUT", s.timeout)
-	set("FORWARD_CONCURRENCY", concurrency)
-	set("PREFETCH", concurrency*(1+r.IntN(5)))
-	set("FORWARD_ON_UNKNOWN", s.policy)
-	set("FORWARD_UNKNOWN_MAX", simMaxAttempts)
-	set("FORWARD_LOOKUP_URL", "http://"+world.ServiceAddress+"/lookup/{id}")
+	s.set("DEDUP_LEASE", s.lease)
+	s.set("FORWARD_TIMEOUT", s.timeout)
+	s.set("FORWARD_CONCURRENCY", concurrency)
+	s.set("PREFETCH", concurrency*(1+r.IntN(5)))
+	s.set("FORWARD_ON_UNKNOWN", s.policy)
+	s.set("FORWARD_UNKNOWN_MAX", simMaxAttempts)
+	s.set("FORWARD_LOOKUP_URL", "http://"+world.ServiceAddress+"/lookup/{id}")
 	s.braked = r.IntN(4) == 0
-	set("FORWARD_BRAKE_AFTER", map[bool]int{true: 20, false: 0}[s.braked])
-	set("RETRY_MAX_ATTEMPTS", simMaxAttempts)
-	set("RETRY_BACKOFF", pick(r, "100ms", "200ms,1s", "100ms,500ms,3s", "1s,4s"))
-	set("RETRY_HOLD", pick(r, "300ms", "1s", "5s"))
-	set("SHUTDOWN_GRACE", pick(r, "1s", "3s", "25s"))
+	s.set("FORWARD_BRAKE_AFTER", map[bool]int{true: 20, false: 0}[s.braked])
+	s.set("RETRY_MAX_ATTEMPTS", simMaxAttempts)
+	s.set("RETRY_BACKOFF", pick(r, "100ms", "200ms,1s", "100ms,500ms,3s", "1s,4s"))
+	s.set("RETRY_HOLD", pick(r, "300ms", "1s", "5s"))
+	s.set("SHUTDOWN_GRACE", pick(r, "1s", "3s", "25s"))
 }
 
 func (s *schedule) drawMessage(r *rand.Rand, i int) simMessage {

@@ -51,10 +51,22 @@ func (s *simService) crash() {
 	s.world.cut(s.world.Net.Legs("", world.ServiceAddress))
 }
 
+// nextCrash returns a channel that is closed when the current instance crashes.
+func (s *simService) nextCrash() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	return s.crashed
+}
+
 // sent notes a request that leaves a replica.
 func (s *simService) sent(process string, data []byte) {
+	if !bytes.HasPrefix(data, []byte("POST /messages")) {
+		return
+	}
+
 	request, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(data)))
-	if err != nil || request.Method != http.MethodPost {
+	if err != nil {
 		return
 	}
 	messages := s.messagesOf(request)

@@ -18,8 +18,9 @@ import (
 )
 
 var (
-	simSeed  = flag.Uint64("simulation.seed", 0, "run this schedule alone, and print its story")
-	simCount = flag.Int("simulation.schedules", 0, "how many schedules to run; 0: 20, or 2000 with the build tag long")
+	simSeed     = flag.Uint64("simulation.seed", 0, "run this schedule alone, and print its story")
+	simFailures = flag.Int64("simulation.failures", 3, "stop after this many broken schedules")
+	simCount    = flag.Int("simulation.schedules", 0, "how many schedules to run; 0: 20, or 2000 with the build tag long")
 )
 
 // fewSchedules is the size of a quick run.
@@ -53,13 +54,17 @@ func runSchedules(t *testing.T, draw func(seed uint64) *schedule, count int) {
 
 	first := testseed.Rand(t).Uint64()
 	t.Logf("%d schedules, the first is %d", count, first)
+
+	var total tally
+	t.Cleanup(func() { t.Logf("in all:%v", &total) })
+
 	var next atomic.Int64
 	var failed atomic.Int64
 	for range 2 {
 		t.Run("schedules", func(t *testing.T) {
 			t.Parallel()
-			for i := next.Add(1); i <= int64(count) && failed.Load() < 3; i = next.Add(1) {
-				if !runSchedule(t, draw(first+uint64(i-1)), false) {
+			for i := next.Add(1); i <= int64(count) && failed.Load() < *simFailures; i = next.Add(1) {
+				if !runSchedule(t, draw(first+uint64(i-1)), false, &total) {
 					failed.Add(1)
 				}
 			}
@@ -83,14 +88,14 @@ func collectLessOften(t *testing.T) {
 // guarantee is violated again.
 func replay(t *testing.T, s *schedule) {
 	for range 50 {
-		if !runSchedule(t, s, true) {
+		if !runSchedule(t, s, true, &tally{}) {
 			return
 		}
 	}
 }
 
 // runSchedule reports whether all guarantees held.
-func runSchedule(t *testing.T, s *schedule, loud bool) bool {
+func runSchedule(t *testing.T, s *schedule, loud bool, total *tally) bool {
 	seed := s.seed
 	var result simResult
 	watchdog := time.AfterFunc(2*time.Minute, func() { panic(fmt.Sprintf("schedule %d stands still", seed)) })
@@ -107,6 +112,7 @@ func runSchedule(t *testing.T, s *schedule, loud bool) bool {
 		}()
 		synctest.Test(t, func(t *testing.T) { result = simulate(t, s, loud) })
 	}()
+	total.add(append(result.events, "schedules"))
 	if len(result.problems) == 0 {
 		return true
 	}
