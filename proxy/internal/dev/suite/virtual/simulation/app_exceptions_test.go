@@ -145,9 +145,9 @@ func (w *simulation) hasWitness(by time.Time) bool {
 }
 
 // excuseWait excuses only the wait for a witness, and only if a page warns of it.
-func (w *simulation) excuseWait() exception {
+func (w *simulation) excuseWait(blamesSearch bool) exception {
 	switch {
-	case !slices.Contains(w.warnings(), "search"), w.hasWitness(time.Now()):
+	case !blamesSearch, w.hasWitness(time.Now()):
 		return noException
 	case w.schedule.app.ordering == "none":
 		return waitsForWitness

@@ -13,6 +13,7 @@ const endWithin = 30 * time.Minute
 func (w *simulation) settleOrders() {
 	const lookEvery = 2 * time.Second
 	isRemedied := false
+	blamesSearch := false // a page has, in the last minute before the bound
 
 	for quietLooks := 0; quietLooks < 3; quietLooks++ {
 		time.Sleep(lookEvery)
@@ -23,12 +24,18 @@ func (w *simulation) settleOrders() {
 		}
 		quietLooks = 0
 
-		calmFrom := w.calmFrom()
-		if time.Since(calmFrom) < endWithin || w.hasFaultSince(time.Now().Add(-endWithin)) {
+		if !w.isCalmFor(endWithin - time.Minute) {
+			blamesSearch = false
 			continue
 		}
 
-		cause := w.excuseWait()
+		// One look is not enough: the consumer timeout may just have moved the message to a replica that has yet to search.
+		blamesSearch = blamesSearch || slices.Contains(w.warnings(), "search")
+		if !w.isCalmFor(endWithin) {
+			continue
+		}
+
+		cause := w.excuseWait(blamesSearch)
 		if cause == noException || isRemedied {
 			w.failf("messages have not ended within %v, in %s; the pages warn of %v", endWithin, w.whatIsLeft(), w.warnings())
 			return
@@ -37,6 +44,10 @@ func (w *simulation) settleOrders() {
 		w.remedy(cause)
 		isRemedied = true
 	}
+}
+
+func (w *simulation) isCalmFor(d time.Duration) bool {
+	return time.Since(w.calmFrom()) >= d && !w.hasFaultSince(time.Now().Add(-d))
 }
 
 // calmFrom is when publisher, operator, application and proxy have last given the replicas more to do.
