@@ -48,8 +48,21 @@ func roundTripScenario() scenario {
 		programs:  alone,
 		steps:     steps,
 		columns:   []measure{speed, limitShare},
-		bounds:    []bound{atLeast(limitShare, 50)},
+		bounds:    roundTripBounds(steps),
 	}
+}
+
+// roundTripBounds asks less of a near database, whose own work takes as long as a round trip.
+func roundTripBounds(steps []step) (bounds []bound) {
+	for _, st := range steps {
+		share := 50.0
+		if st.label == "PostgreSQL 1ms, 16 x 1" {
+			share = 35
+		}
+
+		bounds = append(bounds, atLeast(limitShare, share).in(st.label))
+	}
+	return bounds
 }
 
 // roundTripStep returns one load of the scenario. An empty dialect stands for Redis, and batch 0 for single requests.

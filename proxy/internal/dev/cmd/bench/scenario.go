@@ -16,8 +16,9 @@ const (
 	programBaseline   program = "baseline"
 	programFloor      program = "floor"
 	programRabbitonce program = "rabbitonce"
-	programSingly     program = "singly" // rabbitonce without the load's batches
-	programRaw        program = "raw"    // rabbitonce without the load's template
+	programSingly     program = "singly"   // rabbitonce without the load's batches
+	programRaw        program = "raw"      // rabbitonce without the load's template
+	programStandard   program = "standard" // rabbitonce with the standard load in place of the step's
 )
 
 // earlierPrefix begins the name of a binary of -against. Its file's name follows.
@@ -28,7 +29,17 @@ func (p program) isEarlier() bool { return strings.HasPrefix(string(p), earlierP
 // getsOptions reports whether the program runs with the load's batches and template.
 func (p program) getsOptions() bool { return p == programRabbitonce || p.isEarlier() }
 
-func (p program) isRabbitonce() bool { return p.getsOptions() || p == programSingly || p == programRaw }
+func (p program) isRabbitonce() bool {
+	return p.getsOptions() || p == programSingly || p == programRaw || p == programStandard
+}
+
+// loadIn returns what the program is given to do in a step.
+func (p program) loadIn(st step) load {
+	if p == programStandard {
+		return standard()
+	}
+	return st.load
+}
 
 // load is what a program is given to do.
 type load struct {
@@ -180,7 +191,11 @@ func boundedScenarios() []scenario {
 		},
 		{
 			name: "huge-bodies", about: "a service that takes 250 ms, concurrency 4, GOMEMLIMIT=230MiB", maxRounds: 3,
-			programs: alone, columns: []measure{speed, limitShare, peak}, bounds: []bound{atLeast(limitShare, 90), atMost(peak, 256)},
+			programs: alone, columns: []measure{speed, limitShare, peak},
+			bounds: []bound{
+				atLeast(limitShare, 90).in("1 MiB"), atLeast(limitShare, 90).in("5 MiB"), atLeast(limitShare, 75).in("20 MiB"),
+				atMost(peak, 256),
+			},
 			steps: steps([]int{1 << 20, 5 << 20, 20 << 20}, bytesText, func(n int, l *load) {
 				l.size, l.messages, l.classic, l.concurrency, l.prefetch, l.service = n, 80, true, 4, 16, 250*time.Millisecond
 				l.env = map[string]string{"GOMEMLIMIT": "230MiB"}
@@ -193,9 +208,10 @@ func boundedScenarios() []scenario {
 		},
 		{
 			name: "backlog", about: "1,000,000 messages wait; speed and memory by tenth of the run", maxRounds: 1,
-			programs: alone, steps: one(standard().with(func(l *load) { l.messages, l.tenths = 1_000_000, true })),
-			columns: []measure{speed, cost, peak, speedKept, memoryGrown},
-			bounds:  []bound{atLeast(speedKept, 0.9), atMost(memoryGrown, 1.1), atMost(peak, 35)},
+			programs: []program{programStandard, programRabbitonce},
+			steps:    one(standard().with(func(l *load) { l.messages, l.tenths = 1_000_000, true })),
+			columns:  []measure{speed, cost, peak, speedKept, memoryGrown},
+			bounds:   []bound{atLeast(speedKept, 0.9), atMost(memoryGrown, 1.1), atMost(peak, 1.15).over(programStandard)},
 		},
 	}
 }

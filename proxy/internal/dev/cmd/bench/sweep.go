@@ -63,7 +63,7 @@ func (s *session) inTurn(ctx context.Context, sc scenario, st step, count int) (
 		rounds = append(rounds, round{})
 		for i := range sc.programs {
 			p := sc.programs[(n+i)%len(sc.programs)]
-			result, err := s.run(ctx, p, st.load)
+			result, err := s.run(ctx, p, p.loadIn(st))
 			if ctx.Err() != nil {
 				return rounds, failures, ctx.Err()
 			}
