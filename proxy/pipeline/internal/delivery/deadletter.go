@@ -116,12 +116,13 @@ func (r *Recorder) republishUnlessDone(dead FinalRecord) message.Next {
 	d := a.deliverer
 
 	finding := a.lookup.askBeforeDeadLetter(dead.Record)
-	foundOriginal := finding == forward.FoundDone && a.lookup.findsOnlyOriginal(dead.Record)
-	if finding == forward.FoundDone && !foundOriginal {
+	found := finding == forward.FoundDone
+	objection := a.lookup.objectionToFoundWork(dead.Record)
+	if found && objection == nil {
 		return r.recordFoundWork()
 	}
 
-	inconclusive := finding != forward.NeverDone && !foundOriginal
+	inconclusive := finding != forward.NeverDone && !found
 	if inconclusive && time.Since(dead.Record.FirstClaimed) <= d.Cfg.Retry.MaxAge {
 		return retry.AfterLookup(d.Cfg, a.Message)
 	}
@@ -140,10 +141,22 @@ func (r *Recorder) republishUnlessDone(dead FinalRecord) message.Next {
 		Response:   dead.Report,
 	}
 	a.addLastAnswer(&deadLetter)
-	if foundOriginal {
-		deadLetter.Problem = errOriginalFound.Error()
+	if found {
+		deadLetter.Problem = objection.Error()
 	}
 	return d.DeadLetters.Publish(a.DrainCtx, a.Message, deadLetter)
+}
+
+// objectionToFoundWork says why a dead record stays dead even if the resolver finds work. It returns nil if that is a success.
+func (l *lookup) objectionToFoundWork(dead dedup.Record) error {
+	switch {
+	case l.findsOnlyOriginal(dead):
+		return errOriginalFound
+	case l.attempt.deliverer.wasRejectedSlowly(dead):
+		return errRejectedButListed
+	default:
+		return nil
+	}
 }
 
 // recordFoundWork records a success, and only then acks, for work that the resolver has found without a claim. If the

@@ -81,6 +81,19 @@ func (a *Attempt) isSlowRejection(result forward.Result) bool {
 	return result.Outcome == forward.Reject && !isFromService && a.mayCommitLate(result)
 }
 
+var errRejectedButListed = errors.New("the message was rejected, but the search lists it: " +
+	"look at that item in the service, and mark this as done if it was accepted")
+
+// wasRejectedSlowly reports whether a dead record is that of a slow rejection. An item that the search lists may then be
+// the refused one, and its dead letter may still be unpublished.
+func (d *Deliverer) wasRejectedSlowly(dead dedup.Record) bool {
+	awaitsDeadline := dead.NotBefore.After(dead.At)
+	allUnknown := dead.Unknown == dead.Attempts // also holds if the record was written after the deadline
+	buriedAsUnknown := awaitsDeadline || allUnknown
+
+	return buriedAsUnknown && dead.Reason == dedup.ReasonRejected && d.Cfg.Forward.Searches()
+}
+
 // extendIfSlow returns how long the record must wait after a request. ordinary is the wait that its outcome calls for.
 // If the record waits longer, the message is set to search after the ordinary wait.
 func (r *Recorder) extendIfSlow(result forward.Result, ordinary time.Duration) time.Duration {

@@ -12,23 +12,32 @@ import (
 func TestASlowRejectionKeepsItsDoubt(t *testing.T) {
 	slow := world.Reply{Status: http.StatusBadRequest, Delay: 11 * time.Second}
 
-	for name, sendAgain := range map[string]func(w *world.World){
-		"a duplicate": func(w *world.World) { w.Publish("late") },
-		"a retry":     func(w *world.World) { w.Command("dead-letters", "retry", world.Queue, deadLetterNames(w)[0]) },
-	} {
-		runSearch(t, name+" searches first", func(w *world.World, app *searchApp) {
+	committedLate := func(name string, test func(w *world.World)) {
+		runSearch(t, name, func(w *world.World, app *searchApp) {
 			app.startWithWitness(atDefaultTimes...)
 			app.lockOnce(slow, 20*time.Second)
 			w.Publish("late")
 			time.Sleep(30 * time.Second)
 			w.WantFinished("late rejected")
 
-			sendAgain(w)
-			time.Sleep(time.Minute)
+			test(w)
 			app.wantItems("late", 1)
-			w.WantRecord("late", dedup.StateDone)
 		})
 	}
+
+	committedLate("a duplicate is not sent", func(w *world.World) {
+		w.Publish("late")
+		time.Sleep(time.Minute)
+
+		w.WantFinished("late rejected", "late rejected")
+	})
+
+	committedLate("a retry searches first", func(w *world.World) {
+		w.Command("dead-letters", "retry", world.Queue, deadLetterNames(w)[0])
+		time.Sleep(time.Minute)
+
+		w.WantRecord("late", dedup.StateDone)
+	})
 
 	runSearch(t, "an item that was stored and refused is still a dead letter", func(w *world.World, app *searchApp) {
 		app.startWithWitness(atDefaultTimes...)
@@ -83,6 +92,58 @@ func TestASlowRejectionKeepsItsDoubt(t *testing.T) {
 
 			unconfirmed := correct(w, nil)
 			w.WantText("the edit", unconfirmed.Stdout+unconfirmed.Stderr, "sent to orders")
+		})
+	}
+}
+
+func TestASlowRejectionBecomesADeadLetterDespiteAFault(t *testing.T) {
+	// Each fault begins during the request, and leaves the dead letter to a redelivery.
+	faults := map[string]func(w *world.World, r *world.Replica){
+		"the broker restarts": func(w *world.World, _ *world.Replica) {
+			w.Broker.Stop()
+			time.Sleep(time.Second)
+			w.Broker.Start()
+		},
+		"the replica crashes before it has published": func(w *world.World, r *world.Replica) {
+			w.Broker.SetAlarm(true)
+			time.Sleep(15 * time.Second)
+			r.Kill()
+
+			w.Broker.Stop()
+			w.Broker.SetAlarm(false)
+			w.Broker.Start()
+			r.StartAgain(atDefaultTimes...)
+		},
+		"the store is down beyond the deadline": func(w *world.World, _ *world.Replica) {
+			w.Broker.Stop()
+			w.SetStoreDown(true)
+			time.Sleep(70 * time.Second)
+
+			w.SetStoreDown(false)
+			time.Sleep(15 * time.Second)
+			w.WantRecord("late", dedup.StateDead)
+			w.Broker.Start()
+		},
+	}
+
+	for name, fault := range faults {
+		runSearch(t, name, func(w *world.World, app *searchApp) {
+			r := app.startWithWitness(atDefaultTimes...)
+			app.lockOnce(world.Reply{Status: http.StatusBadRequest, Delay: 11 * time.Second}, time.Second)
+			w.Publish("late")
+			w.AwaitRequest("late", 1)
+
+			fault(w, r)
+			time.Sleep(time.Minute)
+			w.WantFinished("late rejected")
+
+			for _, deadLetter := range deadLetterNames(w) {
+				shown := w.Command("dead-letters", "show", world.Queue, deadLetter).Stdout
+				w.WantText("the dead letter", shown, "the search lists it")
+
+				w.Want("exit code of done", w.Command("dead-letters", "done", world.Queue, deadLetter, "--yes").Code, 0)
+			}
+			app.wantExact("late")
 		})
 	}
 }
