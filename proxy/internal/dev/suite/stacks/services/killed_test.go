@@ -82,7 +82,12 @@ func (s *serverTest) publishVictim(k kind, when string) message {
 		s.awaitMetric(`rabbitonce_request_seconds_count{outcome="unknown",queue=%q}`, s.victims)
 		testkit.Sleep(s.Ctx, 300*time.Millisecond)
 	}
-	s.publish(s.batch("bystander", 4, nil)...)
+
+	bystanders := s.batch("bystander", 4, nil)
+	s.publish(bystanders...)
+	if k.alone {
+		s.done(bystanders...) // a slow restart returns them to the queue, where the next victim could overtake them
+	}
 	return victim
 }
 

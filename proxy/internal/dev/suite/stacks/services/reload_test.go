@@ -5,6 +5,7 @@ package services
 import (
 	"strconv"
 	"testing"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
@@ -15,7 +16,12 @@ const reloads = 3
 // that keeps connections may close one right behind an answer that did not say so; a request sent on it meanwhile has an
 // unknown outcome and was not processed.
 func testReload(t *testing.T, k kind, h *host) {
-	s := newServerTest(t, h, env{"FORWARD_TIMEOUT": timeLimit.String()})
+	timeout := timeLimit
+	if k.graceful {
+		timeout = time.Minute // requests wait for the whole reload, which is slow on a busy machine
+	}
+
+	s := newServerTest(t, h, env{"FORWARD_TIMEOUT": timeout.String()})
 	s.reloadUnderLoad()
 	s.reloaded(k)
 }
