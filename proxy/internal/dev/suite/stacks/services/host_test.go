@@ -159,6 +159,7 @@ type settings struct {
 	Root               bool // the tests run as root, and so may, or must, name the user of workers
 	Workers            int
 	KeepAlive          string   // 1000ms
+	AdvisedKeepAlive   string   // 2s
 	TimeLimit          string   // 3s
 	Backends           []string // addresses behind a front
 	Modules            string   // Apache's
@@ -173,7 +174,7 @@ func (h *host) configure(name string, backends ...string) string {
 	must.Succeed(h.t, parsed.ExecuteTemplate(&text, name, settings{
 		Dir: h.dir, Addr: h.addr, Journal: h.journal.path, Root: os.Geteuid() == 0, Workers: workers,
 		KeepAlive: fmt.Sprintf("%dms", keepAlive.Milliseconds()), TimeLimit: timeLimit.String(),
-		Backends: backends, Modules: apacheModules,
+		AdvisedKeepAlive: advisedKeepAlive.String(), Backends: backends, Modules: apacheModules,
 	}))
 	return h.write(name, text.String())
 }
