@@ -15,6 +15,9 @@ const (
 	roundInterval = 30 * time.Second // the pause between two rounds
 	roundTimeout  = 10 * time.Second // for the broker's part of a round, and again for the store's
 
+	// compareTimeout limits a comparison with the other replicas. On a slow store, the round leaves no time for it.
+	compareTimeout = 20 * time.Second
+
 	// seekersPerRound is how many queues ask the management API for standbys in one round, unless they suspect a stranger.
 	seekersPerRound = 10
 )
@@ -47,13 +50,14 @@ func (m *Monitor) Run(ctx context.Context, countQueues CountQueues) {
 		}
 
 		counts := m.count(ctx, countQueues, round)
-		m.judge(ctx, round, counts)
+		m.judge(ctx, round)
+		m.compare(ctx, round, counts)
 	}
 }
 
 // compareIDs looks at the other replicas at the start, because a rollout can end before the first round.
 func (m *Monitor) compareIDs(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
 
 	var running sync.WaitGroup
@@ -106,7 +110,7 @@ func shuffledNames(watches []*Watch) []string {
 }
 
 // judge runs the rounds of all watches at once, so that they share round trips to the store.
-func (m *Monitor) judge(ctx context.Context, round int, counts broker.QueueCounts) {
+func (m *Monitor) judge(ctx context.Context, round int) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
 
@@ -115,13 +119,21 @@ func (m *Monitor) judge(ctx context.Context, round int, counts broker.QueueCount
 	var running sync.WaitGroup
 	for i, w := range m.watches {
 		seeksStandbys := i%turns == round%turns
-		running.Go(func() {
-			w.round(ctx, seeksStandbys)
+		running.Go(func() { w.round(ctx, seeksStandbys) })
+	}
+	running.Wait()
+}
 
-			if w.comparesIn(round) {
-				w.compare(ctx, counts[w.opts.Queue.Name])
-			}
-		})
+// compare runs the comparisons that are due, all at once.
+func (m *Monitor) compare(ctx context.Context, round int, counts broker.QueueCounts) {
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+
+	var running sync.WaitGroup
+	for _, w := range m.watches {
+		if w.comparesIn(round) {
+			running.Go(func() { w.compare(ctx, counts[w.opts.Queue.Name]) })
+		}
 	}
 	running.Wait()
 }

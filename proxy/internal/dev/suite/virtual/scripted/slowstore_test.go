@@ -357,3 +357,19 @@ func TestAShutdownWaitsForASlowStoreToRecordASuccessWithoutAClaim(t *testing.T) 
 		r.WantMetric("rabbitonce_unrecorded_total", 0)
 	})
 }
+
+// With a backlog, both the round and the comparison of replicas read the store several times.
+func TestComparingReplicasCountsNoErrorOfASlowStore(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		delay := constantDelay(1900 * time.Millisecond)
+		acceptEachOnce(t, w, time.Millisecond)
+		first := startWithStoreDelay(w, "first", delay)
+		second := startWithStoreDelay(w, "second", delay)
+
+		w.Publish(world.IDs("m", 800)...)
+		time.Sleep(3 * time.Minute)
+
+		first.WantMetric(storeErrors, 0)
+		second.WantMetric(storeErrors, 0)
+	})
+}
