@@ -147,3 +147,25 @@ func TestASlowRejectionBecomesADeadLetterDespiteAFault(t *testing.T) {
 		})
 	}
 }
+
+func TestADuplicateDoesNotTurnASlowRejectionIntoASuccess(t *testing.T) {
+	runSearch(t, "after an earlier attempt", func(w *world.World, app *searchApp) {
+		app.startWithWitness(atDefaultTimes...)
+		w.Handle(func(r world.Request) world.Reply {
+			if r.Earlier == 0 {
+				return world.Reply{Status: http.StatusTooManyRequests}
+			}
+
+			app.store(r)
+			return world.Reply{Status: http.StatusBadRequest, Delay: 11 * time.Second}
+		})
+
+		w.Publish("declined")
+		time.Sleep(time.Minute)
+		w.Publish("declined")
+		time.Sleep(time.Minute)
+
+		app.wantItems("declined", 1)
+		w.WantFinished("declined rejected", "declined rejected")
+	})
+}
