@@ -30,6 +30,8 @@ func startNginx(h *host) {
 
 // startApache starts Apache in front of gunicorn in the same way.
 func startApache(h *host) {
+	h.keepAlive = advisedKeepAlive
+
 	backend, addrs := runBackend(h)
 	apache := h.run("apache", apachePath, h.addr, nil, "-f", h.configure("apache.conf", addrs...), "-DFOREGROUND")
 	h.reload = func() error {

@@ -46,6 +46,8 @@ type host struct {
 	url     string
 	journal journal
 
+	keepAlive time.Duration // after which the server at addr closes an idle connection
+
 	keepers []*keeper // the last is the one at addr
 	reload  func() error
 }
@@ -55,7 +57,7 @@ func newHost(t *testing.T) *host {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "rabbitonce-services-") // a short name: there are Unix sockets in it
 	must.Succeed(t, err)
-	h := &host{t: t, ctx: t.Context(), dir: dir, journal: journal{filepath.Join(dir, "journal")}}
+	h := &host{t: t, ctx: t.Context(), dir: dir, journal: journal{filepath.Join(dir, "journal")}, keepAlive: keepAlive}
 	t.Cleanup(h.close)
 	h.addr = h.reserve()
 	h.url = "http://" + h.addr
@@ -159,7 +161,6 @@ type settings struct {
 	Root               bool // the tests run as root, and so may, or must, name the user of workers
 	Workers            int
 	KeepAlive          string   // 1000ms
-	AdvisedKeepAlive   string   // 2s
 	TimeLimit          string   // 3s
 	Backends           []string // addresses behind a front
 	Modules            string   // Apache's
@@ -173,8 +174,8 @@ func (h *host) configure(name string, backends ...string) string {
 	var text strings.Builder
 	must.Succeed(h.t, parsed.ExecuteTemplate(&text, name, settings{
 		Dir: h.dir, Addr: h.addr, Journal: h.journal.path, Root: os.Geteuid() == 0, Workers: workers,
-		KeepAlive: fmt.Sprintf("%dms", keepAlive.Milliseconds()), TimeLimit: timeLimit.String(),
-		AdvisedKeepAlive: advisedKeepAlive.String(), Backends: backends, Modules: apacheModules,
+		KeepAlive: fmt.Sprintf("%dms", h.keepAlive.Milliseconds()), TimeLimit: timeLimit.String(),
+		Backends: backends, Modules: apacheModules,
 	}))
 	return h.write(name, text.String())
 }

@@ -11,11 +11,10 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
-// testIdle: the server closes connections that were idle for as long as rabbitonce keeps them, and messages come at just
-// that time. Each begins on a connection that is open then.
+// testIdle: messages come just when the server closes idle connections. Each begins on a connection that is open then.
 func testIdle(t *testing.T, _ kind, h *host) {
 	s := newServerTest(t, h, nil)
-	for pause := keepAlive - 100*time.Millisecond; pause <= keepAlive+100*time.Millisecond; pause += 15 * time.Millisecond {
+	for pause := h.keepAlive - 100*time.Millisecond; pause <= h.keepAlive+100*time.Millisecond; pause += 15 * time.Millisecond {
 		messages := s.batch("idle", workers, amqp.Table{"sleep": int32(20)}) // at once, so that there are as many connections
 		s.publish(messages...)
 		s.done(messages...)

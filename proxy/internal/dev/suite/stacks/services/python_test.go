@@ -24,8 +24,10 @@ func startGunicorn(h *host) {
 
 // startGunicornThreads starts gunicorn with threads, which keep connections.
 func startGunicornThreads(h *host) {
+	h.keepAlive = advisedKeepAlive
+
 	server := runGunicorn(h, []string{h.addr}, "--worker-class", "gthread", "--workers", "2", "--threads", strconv.Itoa(workers/2),
-		"--keep-alive", strconv.Itoa(int(advisedKeepAlive.Seconds())))
+		"--keep-alive", strconv.Itoa(int(h.keepAlive.Seconds())))
 	h.reload = func() error { return h.signal(server, syscall.SIGHUP, gunicornReloaded) }
 }
 
