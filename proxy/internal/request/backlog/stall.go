@@ -14,9 +14,9 @@ type stall struct {
 
 func (s *stall) reset() { *s = stall{} }
 
-// skip passes a round in which movement could have gone unseen.
-func (s *stall) skip() {
-	if time.Since(s.judgedAt) > longestGap {
+// skip passes a round in which movement could have gone unseen. What it did see still counts.
+func (s *stall) skip(hasMoved bool) {
+	if hasMoved || time.Since(s.judgedAt) > longestGap {
 		s.reset()
 	}
 }
