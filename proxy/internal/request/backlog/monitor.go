@@ -44,13 +44,17 @@ func (m *Monitor) Run(ctx context.Context, countQueues CountQueues) {
 
 	others.Go(func() { m.compareIDs(ctx) })
 
-	for round := 0; backoff.Sleep(ctx, roundInterval) == nil; round++ {
+	nextRound := time.Now().Add(roundInterval)
+	for round := 0; backoff.Sleep(ctx, time.Until(nextRound)) == nil; round++ {
 		for _, count := range m.Alongside {
 			others.Go(func() { count(ctx) })
 		}
 
 		counts := m.count(ctx, countQueues, round)
 		m.judge(ctx, round)
+
+		// The comparison is part of the pause: a replica whose rounds are late misses the others' movements.
+		nextRound = time.Now().Add(roundInterval)
 		m.compare(ctx, round, counts)
 	}
 }
