@@ -85,7 +85,7 @@ var errRejectedButListed = errors.New("the message was rejected, but the search 
 	"look at that item in the service, and mark this as done if it was accepted")
 
 // wasRejectedSlowly reports whether a dead record is that of a slow rejection. An item that the search lists may then be
-// the refused one, and its dead letter may still be unpublished.
+// the refused one, and its dead letter may still be unpublished. A rejection after a lost record looks the same.
 func (d *Deliverer) wasRejectedSlowly(dead dedup.Record) bool {
 	awaitsDeadline := dead.NotBefore.After(dead.At)
 	allUnknown := dead.Unknown == dead.Attempts // also holds if the record was written after the deadline
