@@ -171,6 +171,8 @@ func (w *simulation) waitsAfterRejection(m fakebroker.Message) bool {
 	last := b.entries[len(b.entries)-1]
 	isRetried := w.operator.caseOf(m.ID).mends > 0 // and so waits behind the others
 	metPage := w.app.plan.page.status != 0 && w.app.pageFrom.Add(w.app.plan.page.span).After(last.ended)
+	lostSession := w.app.logoutAt.After(last.began) // the health check after the answer then fails
+	isObscured := metPage || lostSession || w.wasDisturbed(last.ended, time.Now())
 
-	return last.answer == w.app.plan.api.rejection && !isRetried && !metPage && !w.wasDisturbed(last.ended, time.Now())
+	return last.answer == w.app.plan.api.rejection && !isRetried && !isObscured
 }

@@ -21,6 +21,7 @@ type application struct {
 	books      map[string]*book     // by ID
 	sessions   map[string]time.Time // the last use, by cookie
 	logins     int
+	logoutAt   time.Time // the latest
 	lookups    int       // of orders
 	pageFrom   time.Time // zero until it is known
 	calmFrom   time.Time // when the bad handlings so far are over
@@ -177,6 +178,7 @@ func (a *application) endSessions() {
 	defer a.mu.Unlock()
 
 	clear(a.sessions)
+	a.logoutAt = time.Now()
 }
 
 // takeOrder begins the work, which goes on whatever becomes of the connection. It returns once the answer is due.
