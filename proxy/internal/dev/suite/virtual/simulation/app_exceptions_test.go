@@ -46,8 +46,10 @@ func (w *simulation) excuseRepeat(b *book, first, repeat *entry) exception {
 	switch {
 	case !app.searches, waited < w.schedule.timeout:
 		return noException
-	case wasRunning && waited >= w.promisedWait(first):
+	case w.missedAfterWait(first, search):
 		return commitsTooLate
+	case search.byPage && app.rate > 0 && w.missedAfterWait(first, b.lastLookupBefore(search.at)):
+		return commitsTooLate // the page has only confirmed a true answer
 	case wasRunning && wasRetried:
 		return retriedTooSoon
 	case search.byPage && app.healthBySearch && app.page.status == http.StatusOK && !w.hasWitness(w.app.pageFrom):
@@ -55,6 +57,12 @@ func (w *simulation) excuseRepeat(b *book, first, repeat *entry) exception {
 	default:
 		return noException
 	}
+}
+
+// missedAfterWait reports whether a search came after the promised wait, and still before the commit.
+func (w *simulation) missedAfterWait(e *entry, search lookupEntry) bool {
+	waited := search.at.Sub(e.began) + travelTime
+	return waited >= w.promisedWait(e) && search.at.Before(e.committed)
 }
 
 // promisedWait is the manual's table of late commits.

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -20,6 +21,7 @@ import (
 var (
 	simSeed     = flag.Uint64("simulation.seed", 0, "run this schedule alone, and print its story")
 	simFailures = flag.Int64("simulation.failures", 3, "stop after this many broken schedules")
+	simFirst    = flag.Uint64("simulation.first", 0, "begin with this schedule, to go on with a run that has stopped")
 	simCount    = flag.Int("simulation.schedules", 0, "how many schedules to run; 0: 20, or 2000 with the build tag long")
 )
 
@@ -52,7 +54,7 @@ func runSchedules(t *testing.T, draw func(seed uint64) *schedule, count int) {
 	}
 	collectLessOften(t)
 
-	first := testseed.Rand(t).Uint64()
+	first := cmp.Or(*simFirst, testseed.Rand(t).Uint64())
 	t.Logf("%d schedules, the first is %d", count, first)
 
 	var total tally
