@@ -98,8 +98,9 @@ func (r *Recorder) deadLetterUnlessDone(reason dedup.Reason, result forward.Resu
 		return message.Succeed(message.NoStatus)
 	}
 
-	// The resolver cannot tell yet.
-	const outcomeUnknown = false // this attempt's own POST was answered
+	// The resolver cannot tell yet. A correction gets no doubt of its own, or the original's work could pass for it.
+	slowRejection := reason == dedup.ReasonRejected && a.isSlowRejection(result)
+	outcomeUnknown := slowRejection && !a.lookup.findsOnlyOriginal(a.Claim.Record)
 	if err := d.Records.markDead(a.AbortCtx, a.Claim.Lease, reason, dedup.NewDeadID(), outcomeUnknown); err != nil {
 		return r.afterFailedWrite(err)
 	}
@@ -115,7 +116,12 @@ func (r *Recorder) republishUnlessDone(dead FinalRecord) message.Next {
 	a := r.attempt
 	d := a.deliverer
 
-	finding := a.lookup.askBeforeDeadLetter(dead.Record)
+	inQuestion := dead.Record
+	if d.wasRejectedSlowly(dead.Record) {
+		inQuestion.Unknown-- // as a second unknown outcome, the rejection would have to wait for a witness
+	}
+
+	finding := a.lookup.askBeforeDeadLetter(inQuestion)
 	found := finding == forward.FoundDone
 	objection := a.lookup.objectionToFoundWork(dead.Record)
 	if found && objection == nil {

@@ -169,3 +169,64 @@ func TestADuplicateDoesNotTurnASlowRejectionIntoASuccess(t *testing.T) {
 		w.WantFinished("declined rejected", "declined rejected")
 	})
 }
+
+// rejectResendSlowly gives "late" an unknown outcome, and its resend a slow rejection, right after which the search fails.
+// It returns 35 seconds into that resend.
+func (a *searchApp) rejectResendSlowly(work func(world.Request)) {
+	resent := make(chan struct{})
+	a.w.Handle(func(r world.Request) world.Reply {
+		if r.ID != "late" || r.Earlier > 1 {
+			return a.post(r)
+		}
+		if r.Earlier == 0 {
+			return world.Reply{Status: http.StatusGatewayTimeout}
+		}
+
+		work(r)
+		close(resent)
+		return world.Reply{Status: http.StatusBadRequest, Delay: 11 * time.Second}
+	})
+
+	a.w.Publish("late")
+	select {
+	case <-resent:
+	case <-time.After(5 * time.Minute):
+	}
+
+	a.set(searchFaults{replace: func(string) *world.Reply { return &world.Reply{Status: http.StatusInternalServerError} }})
+	time.Sleep(12 * time.Second)
+
+	a.set(searchFaults{})
+	time.Sleep(23 * time.Second)
+}
+
+func TestASlowRejectionOfAResendWhileTheSearchFails(t *testing.T) {
+	savesNothing := func(world.Request) {}
+
+	runSearch(t, "a retry waits for the deadline", func(w *world.World, app *searchApp) {
+		app.startWithWitness(atDefaultTimes...)
+		app.rejectResendSlowly(func(r world.Request) {
+			time.AfterFunc(55*time.Second, func() { app.store(r) })
+		})
+
+		w.Command("dead-letters", "retry", world.Queue, deadLetterNames(w)[0])
+		time.Sleep(2 * time.Minute)
+
+		app.wantItems("late", 1)
+		w.WantRecord("late", dedup.StateDone)
+	})
+
+	runSearch(t, "it is correctable", func(w *world.World, app *searchApp) {
+		app.startWithWitness(atDefaultTimes...)
+		app.rejectResendSlowly(savesNothing)
+
+		wantCorrected(w)
+	})
+
+	runSearch(t, "its dead letter waits for no witness", func(w *world.World, app *searchApp) {
+		w.Start("first", append([]string{"ORDERING=queue"}, atDefaultTimes...)...)
+		app.rejectResendSlowly(savesNothing)
+
+		w.WantFinished("late rejected")
+	})
+}
