@@ -116,9 +116,10 @@ func (r *Recorder) republishUnlessDone(dead FinalRecord) message.Next {
 	a := r.attempt
 	d := a.deliverer
 
+	// A slow rejection can count as a second unknown outcome, which would wait for a witness. But no resend follows.
 	inQuestion := dead.Record
-	if d.wasRejectedSlowly(dead.Record) {
-		inQuestion.Unknown-- // as a second unknown outcome, the rejection would have to wait for a witness
+	if inQuestion.Reason == dedup.ReasonRejected {
+		inQuestion.Unknown = min(inQuestion.Unknown, 1)
 	}
 
 	finding := a.lookup.askBeforeDeadLetter(inQuestion)

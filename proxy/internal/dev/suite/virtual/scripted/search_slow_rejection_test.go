@@ -230,3 +230,26 @@ func TestASlowRejectionOfAResendWhileTheSearchFails(t *testing.T) {
 		w.WantFinished("late rejected")
 	})
 }
+
+func TestARejectionThatIsRecordedAfterItsDeadlineWaitsForNoWitness(t *testing.T) {
+	runSearch(t, "the search times out", func(w *world.World, app *searchApp) {
+		w.Start("first", append([]string{"ORDERING=queue"}, atDefaultTimes...)...)
+		w.Handle(func(r world.Request) world.Reply {
+			switch r.Earlier {
+			case 0:
+				return world.Reply{Status: http.StatusTooManyRequests}
+			case 1:
+				return world.Reply{Status: http.StatusGatewayTimeout}
+			}
+
+			app.set(searchFaults{delay: time.Minute})
+			time.AfterFunc(70*time.Second, func() { app.set(searchFaults{}) })
+			return world.Reply{Status: http.StatusBadRequest, Delay: 58 * time.Second}
+		})
+
+		w.Publish("bad")
+		time.Sleep(10 * time.Minute)
+
+		w.WantFinished("bad rejected")
+	})
+}
