@@ -34,7 +34,8 @@ func searchUntrusted(s *Snapshot) *Notice {
 		What:      "the service's search cannot be trusted",
 		Meanwhile: meanwhile,
 		Remedy: "Correct what the error names. If the latest work was only deleted, the next success ends this. " +
-			"To decide about each waiting message yourself, set FORWARD_ON_UNKNOWN=deadletter and restart rabbitonce.",
+			"To decide about each waiting message yourself, set FORWARD_ON_UNKNOWN=deadletter and restart rabbitonce. " +
+			"A dead letter that you have already retried is then sent without a search.",
 	}))
 }
 
