@@ -18,7 +18,6 @@ const (
 
 	commitsTooLate   exception = "repeated: it commits after the wait (lookup.md#late-commits)"
 	retriedTooSoon   exception = "repeated: the operator retries a slow rejection during its lock (lookup.md#late-commits)"
-	retriedUnchecked exception = "repeated: the search is turned off while a retry waits (RabbitonceSearchUntrusted.md)"
 	missedUnproven   exception = "repeated: without a witness, a page passes the health check (lookup.md#limits-of-a-search)"
 	halfFoundInDoubt exception = "lost: half-done work is found after an unknown outcome (lookup.md#limits-of-a-search)"
 	waitsForWitness  exception = "waits for the first success (lookup.md#limits-of-a-search)"
@@ -36,18 +35,15 @@ const travelTime = 100 * time.Millisecond
 // longWait is how long a search awaits the commit of a slow request, from its start.
 func (s *schedule) longWait() time.Duration { return min(4*s.timeout, s.timeout+3*time.Minute) }
 
-// excuseRepeat excuses nothing without a search, and no repeat that was sent without one while it was on.
+// excuseRepeat excuses nothing without a search, and no repeat that was sent without one.
 func (w *simulation) excuseRepeat(b *book, first, repeat *entry) exception {
 	app := w.schedule.app
 	search := b.lastLookupBefore(repeat.began)
 	waited := search.at.Sub(first.began) + travelTime
 	wasRunning := search.at.Before(first.committed)
 	wasRetried := first.answer.status == http.StatusBadRequest && w.operator.caseOf(b.id).mends > 0
-	isSearchOff := !w.operator.gaveUpSearchAt.IsZero() && repeat.began.After(w.operator.gaveUpSearchAt)
 
 	switch {
-	case isSearchOff && wasRetried && w.operator.caseOf(b.id).unchecked:
-		return retriedUnchecked
 	case !app.searches, waited < w.schedule.timeout:
 		return noException
 	case w.missedAfterWait(first, search):

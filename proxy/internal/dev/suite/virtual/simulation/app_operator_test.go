@@ -23,13 +23,12 @@ type operator struct {
 	cases   map[string]*operatorCase // by ID
 	actedAt time.Time
 
-	gaveUpSearchAt time.Time // since then, the replicas run with FORWARD_ON_UNKNOWN=deadletter
+	gaveUpSearch bool // the replicas now run with FORWARD_ON_UNKNOWN=deadletter
 }
 
 type operatorCase struct {
 	noticed   time.Time // zero while no dead letter awaits the operator
 	mends     int
-	unchecked bool // the latest action has left it to the search to find saved work
 	corrected bool
 	closed    bool // its dead letters stay
 }
@@ -71,10 +70,9 @@ func (o *operator) look() (isIdle bool) {
 // mend checks in the application only if the dead letter's reason asks for that, or if nothing else will.
 func (o *operator) mend(dead fakebroker.Message, c *operatorCase) {
 	reason := dead.Headers[republish.HeaderPrefix+"reason"]
-	looksUp := o.world.schedule.policy == judge.Lookup && o.gaveUpSearchAt.IsZero()
+	looksUp := o.world.schedule.policy == judge.Lookup && !o.gaveUpSearch
 	mustCheck := reason == "unknown-outcome" || !looksUp
 	isSaved, isRunning := o.world.app.stateOf(dead.ID)
-	c.unchecked = !mustCheck
 
 	switch {
 	case mustCheck && isRunning: // looks again later

@@ -75,7 +75,7 @@ func (w *simulation) remedy(cause exception) {
 	}
 
 	w.app.repair() // its gateway's slow 408 would otherwise be retried without a search
-	w.operator.gaveUpSearchAt = time.Now()
+	w.operator.gaveUpSearch = true
 
 	replicas := w.currentReplicas()
 	for _, r := range replicas {
