@@ -66,6 +66,15 @@ func (l *Lease) TakenOver() (Attempt, Record) {
 	return previous.attempt(l.key), previous.export()
 }
 
+// Reopened returns the dead record that the claim of a redrive has replaced. It is zero for any other claim.
+func (l *Lease) Reopened() Record {
+	previous := l.granted.previous
+	if previous == nil || previous.state != StateDead {
+		return Record{}
+	}
+	return previous.export()
+}
+
 // SilentSince returns when the previous claim expired, if this claim is a takeover. Otherwise it returns the zero time.
 func (l *Lease) SilentSince() time.Time {
 	if !l.TookOver() {

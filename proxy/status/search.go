@@ -14,7 +14,8 @@ func searchEchoes(s *Snapshot) *Notice {
 	return s.Service.ifDown(Notice{
 		What:      "the service's search echoes the query",
 		Meanwhile: "Messages wait in the queue, because the search would report all work as done.",
-		Remedy:    "Change FORWARD_LOOKUP_TEXT or FORWARD_LOOKUP_URL as the error says, and restart rabbitonce.",
+		Remedy:    "Change FORWARD_LOOKUP_TEXT or FORWARD_LOOKUP_URL as the error says, and restart rabbitonce. " +
+			"Keep the other settings. A retry of an unknown-outcome dead letter is then sent without a search.",
 		Page:      "runbooks/RabbitonceSearchUntrusted.md",
 	})
 }
@@ -34,8 +35,7 @@ func searchUntrusted(s *Snapshot) *Notice {
 		What:      "the service's search cannot be trusted",
 		Meanwhile: meanwhile,
 		Remedy: "Correct what the error names. If the latest work was only deleted, the next success ends this. " +
-			"To decide about each waiting message yourself, set FORWARD_ON_UNKNOWN=deadletter and restart rabbitonce. " +
-			"A dead letter that you have already retried is then sent without a search.",
+			"To decide about each waiting message yourself, set FORWARD_ON_UNKNOWN=deadletter and restart rabbitonce.",
 	}))
 }
 

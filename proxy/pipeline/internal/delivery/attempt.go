@@ -176,6 +176,7 @@ func (a *Attempt) rules() rules {
 	r.redriven = checksRedrives && a.Message.RedrivenInDoubt()
 	r.foundNotDone = isSameClaim(a.lookup.notDoneUnder, &a.Claim.Record)
 	r.rejections = a.rejections.count
+	r.missesSearch = a.missesSearch()
 	r.inDoubt = a.Message.InDoubt
 	r.cause = a.Sender.cause
 	return r

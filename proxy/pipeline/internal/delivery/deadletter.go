@@ -69,6 +69,10 @@ func (r *Recorder) newDeadLetter(reason dedup.Reason, result *forward.Result) me
 		r.attempt.addLastAnswer(&deadLetter)
 	}
 
+	if r.attempt.missesSearch() {
+		deadLetter.Problem = errSearchOff.Error()
+	}
+
 	rejectedBeforeSending := posted && result.Outcome == forward.Reject && result.Status == 0
 	if !posted || rejectedBeforeSending {
 		deadLetter.Attempts-- // the record counts this attempt, although it sent nothing

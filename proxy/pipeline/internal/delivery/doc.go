@@ -15,6 +15,7 @@
 //   - deadletter.go: a message that is given up. To add a reason for that, see dedup/reason.go.
 //   - unknown.go: a request with an unknown outcome.
 //   - lookup.go: asking the service about such a request. A search adds slowrequest.go, doubtful.go and correction.go.
+//   - searchoff.go: a redrive after the search is turned off.
 //   - interrupted.go: a shutdown, a pause or a lost session.
 //   - tombstone.go and lostrecord.go: a copy whose record is gone.
 //   - outages.go and extra_attempt.go: a service that is down behind a proxy.

@@ -1,0 +1,88 @@
+package scripted
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/dev/kit/world"
+)
+
+const searchOff = "FORWARD_ON_UNKNOWN=deadletter"
+
+// retryOnlyDeadLetter retries the dead letter, and leaves time for its outcome.
+func retryOnlyDeadLetter(w *world.World) {
+	result := w.Command("dead-letters", "retry", world.Queue, deadLetterNames(w)[0])
+	w.Want("exit code of retry", result.Code, 0)
+
+	time.Sleep(2 * time.Minute)
+}
+
+// answerFirst gives the first requests of each message these replies, and saves nothing for them.
+func (a *searchApp) answerFirst(replies ...world.Reply) {
+	a.w.Handle(func(r world.Request) world.Reply {
+		if r.Earlier < len(replies) {
+			return replies[r.Earlier]
+		}
+		return a.post(r)
+	})
+}
+
+// retryAndTurnSearchOff publishes "late", retries its dead letter while the search fails, and follows the page's remedy.
+func (a *searchApp) retryAndTurnSearchOff(r *world.Replica) {
+	a.w.Publish("late")
+	time.Sleep(30 * time.Second)
+	a.w.WantFinished("late rejected")
+
+	a.set(searchFaults{replace: func(string) *world.Reply { return &world.Reply{Status: http.StatusInternalServerError} }})
+	retryOnlyDeadLetter(a.w)
+
+	r.Stop()
+	r.StartAgain(append([]string{searchOff}, atDefaultTimes...)...)
+	time.Sleep(10 * time.Minute)
+}
+
+func TestARetryAfterTheSearchIsTurnedOff(t *testing.T) {
+	rejection := world.Reply{Status: http.StatusBadRequest}
+	slowRejection := world.Reply{Status: http.StatusBadRequest, Delay: 11 * time.Second}
+
+	runSearch(t, "saved work is not repeated", func(w *world.World, app *searchApp) {
+		r := app.startWithWitness(atDefaultTimes...)
+		app.lockOnce(slowRejection, 20*time.Second)
+		app.retryAndTurnSearchOff(r)
+
+		app.wantItems("late", 1)
+		w.WantFinished("late unknown-outcome")
+
+		for _, name := range deadLetterNames(w) {
+			w.WantText("the dead letter", w.Command("dead-letters", "show", world.Queue, name).Stdout, "the search is off")
+			w.Want("exit code of done", w.Command("dead-letters", "done", world.Queue, name, "--yes").Code, 0)
+		}
+		w.WantRecord("late", dedup.StateDone)
+	})
+
+	runSearch(t, "the second retry is sent", func(w *world.World, app *searchApp) {
+		r := app.startWithWitness(atDefaultTimes...)
+		app.answerFirst(slowRejection)
+		app.retryAndTurnSearchOff(r)
+		app.wantItems("late", 0)
+
+		retryOnlyDeadLetter(w)
+		app.wantExact("late")
+	})
+
+	runSearch(t, "later dead letters need one retry each", func(w *world.World, app *searchApp) {
+		w.Start("first", searchOff)
+		app.answerFirst(world.Reply{Status: http.StatusGatewayTimeout}, rejection)
+		w.Publish("late")
+		time.Sleep(time.Minute)
+		w.WantFinished("late unknown-outcome")
+
+		retryOnlyDeadLetter(w)
+		w.WantFinished("late rejected")
+
+		retryOnlyDeadLetter(w)
+		app.wantExact("late")
+	})
+}
