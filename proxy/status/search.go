@@ -14,8 +14,7 @@ func searchEchoes(s *Snapshot) *Notice {
 	return s.Service.ifDown(Notice{
 		What:      "the service's search echoes the query",
 		Meanwhile: "Messages wait in the queue, because the search would report all work as done.",
-		Remedy:    "Change FORWARD_LOOKUP_TEXT or FORWARD_LOOKUP_URL as the error says, and restart rabbitonce. " +
-			"Keep the other settings. A retry of an unknown-outcome dead letter is then sent without a search.",
+		Remedy:    "Change FORWARD_LOOKUP_TEXT or FORWARD_LOOKUP_URL as the error says, and restart rabbitonce.",
 		Page:      "runbooks/RabbitonceSearchUntrusted.md",
 	})
 }
@@ -35,7 +34,8 @@ func searchUntrusted(s *Snapshot) *Notice {
 		What:      "the service's search cannot be trusted",
 		Meanwhile: meanwhile,
 		Remedy: "Correct what the error names. If the latest work was only deleted, the next success ends this. " +
-			"To decide about each waiting message yourself, set FORWARD_ON_UNKNOWN=deadletter and restart rabbitonce.",
+			"To decide about each waiting message yourself, set FORWARD_ON_UNKNOWN=deadletter and restart rabbitonce. " +
+			"Keep the other settings. A retry of an unknown-outcome dead letter is then sent without a search.",
 	}))
 }
 
