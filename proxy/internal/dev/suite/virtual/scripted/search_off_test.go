@@ -13,8 +13,12 @@ const searchOff = "FORWARD_ON_UNKNOWN=deadletter"
 
 // retryOnlyDeadLetter retries the dead letter, and leaves time for its outcome.
 func retryOnlyDeadLetter(w *world.World) {
-	result := w.Command("dead-letters", "retry", world.Queue, deadLetterNames(w)[0])
-	w.Want("exit code of retry", result.Code, 0)
+	names := deadLetterNames(w)
+	w.Want("dead letters", len(names), 1)
+
+	for _, name := range names {
+		w.Want("exit code of retry", w.Command("dead-letters", "retry", world.Queue, name).Code, 0)
+	}
 
 	time.Sleep(2 * time.Minute)
 }
@@ -37,6 +41,7 @@ func (a *searchApp) retryAndTurnSearchOff(r *world.Replica) {
 
 	a.set(searchFaults{replace: func(string) *world.Reply { return &world.Reply{Status: http.StatusInternalServerError} }})
 	retryOnlyDeadLetter(a.w)
+	a.wantNotice(r, searchOff, "Keep the other settings", "unknown-outcome dead letter is then sent without a search")
 
 	r.Stop()
 	r.StartAgain(append([]string{searchOff}, atDefaultTimes...)...)

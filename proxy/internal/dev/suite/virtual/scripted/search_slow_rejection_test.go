@@ -253,3 +253,27 @@ func TestARejectionThatIsRecordedAfterItsDeadlineWaitsForNoWitness(t *testing.T)
 		w.WantFinished("bad rejected")
 	})
 }
+
+func TestTheOriginalDoesNotPassForASlowlyRejectedCorrection(t *testing.T) {
+	runSearch(t, "the search fails after the rejection", func(w *world.World, app *searchApp) {
+		app.startWithWitness(atDefaultTimes...)
+		w.Handle(func(r world.Request) world.Reply {
+			if r.Body == correctedOrder {
+				app.set(searchFaults{replace: func(string) *world.Reply { return &world.Reply{Status: http.StatusInternalServerError} }})
+				time.AfterFunc(time.Minute, func() { app.set(searchFaults{}) })
+			} else {
+				time.AfterFunc(100*time.Second, func() { app.store(r) })
+			}
+			return world.Reply{Status: http.StatusBadRequest, Delay: 11 * time.Second}
+		})
+
+		w.Publish("late")
+		time.Sleep(15 * time.Second)
+		wantCorrected(w)
+		time.Sleep(10 * time.Minute)
+		w.WantFinished("late rejected")
+
+		shown := w.Command("dead-letters", "show", world.Queue, deadLetterNames(w)[0]).Stdout
+		w.WantText("the dead letter", shown, "the correction was not saved")
+	})
+}
