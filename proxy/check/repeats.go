@@ -7,8 +7,14 @@ import (
 
 // dropRepeats removes what the result of another check has said already, or has shown not to apply.
 func dropRepeats(findings []finding) []finding {
+	storeAccepts := slices.ContainsFunc(findings, func(f finding) bool { return f.Message == acceptsClaims })
+
 	var kept []finding
 	for _, f := range findings {
+		if f.ifStoreAccepts && !storeAccepts {
+			continue
+		}
+
 		rulesOutOthers := func(other finding) bool { return other.onlyReplicasOn == f.ifOthersOn }
 		if f.ifOthersOn != "" && slices.ContainsFunc(findings, rulesOutOthers) {
 			continue

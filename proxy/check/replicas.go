@@ -28,7 +28,13 @@ func checkReplicas(ctx context.Context, cfg *config.Config) (findings []finding)
 
 	reports, err := replicas.ListAll(ctx, cfg, cfg.Queues, store)
 	if err != nil {
-		return judgeUnreadableReplicas(ctx, cfg, store, err)
+		if ctx.Err() != nil || isTimedOut(ctx) {
+			return nil // the check of the part that has used up the time says so
+		}
+
+		unreadable := judgeUnreadableReplicas(cfg, err)
+		unreadable.ifStoreAccepts = true
+		return []finding{unreadable}
 	}
 
 	// All at once, so that they share round trips to the store.
@@ -65,17 +71,13 @@ func compareIDs(ctx context.Context, cfg *config.Config, queue *config.Queue, st
 }
 
 // judgeUnreadableReplicas reports a store that accepts claims, but in which the pause of all replicas cannot be read.
-func judgeUnreadableReplicas(ctx context.Context, cfg *config.Config, store *dedup.Store, readErr error) []finding {
-	if err := store.Probe(ctx, config.ProbeKey(cfg)); err != nil {
-		return nil
-	}
-
+func judgeUnreadableReplicas(cfg *config.Config, readErr error) finding {
 	const subject = findingSubject("replicas")
 	enforces := func(queue config.Queue) bool { return queue.Dedup.Mode != dedup.ModeObserve }
 	if cfg.Dedup.OnStoreDown == dedup.StoreDownForward || !slices.ContainsFunc(cfg.Queues, enforces) {
-		return []finding{subject.warn("a pause of all replicas would be missed, because "+readErr.Error(), noRemedy)}
+		return subject.warn("a pause of all replicas would be missed, because "+readErr.Error(), noRemedy)
 	}
-	return []finding{subject.failWith(fmt.Errorf("no message is sent, because %w", readErr))}
+	return subject.failWith(fmt.Errorf("no message is sent, because %w", readErr))
 }
 
 // judgeReplicas turns the list of a queue's replicas into findings.

@@ -84,6 +84,7 @@ type finding struct {
 	headline       string // Message without the error that it quotes
 	ifOthersOn     string // the finding matters only if this queue has consumers other than the replicas
 	onlyReplicasOn string // the finding shows that this queue has no such consumers
+	ifStoreAccepts bool   // the finding matters only if the store accepts claims
 }
 
 // advise returns the finding with a remedy that contains commands.
