@@ -13,7 +13,6 @@ import (
 
 	"rabbitonce/proxy/internal/dev/kit/fixture"
 	"rabbitonce/proxy/internal/dev/kit/must"
-	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
 // A stream cannot be settled message by message: nothing in it is sent, and it is asked again only every 30 seconds.
@@ -129,6 +128,7 @@ func TestUndecodableMessageIsExplained(t *testing.T) {
 func TestMemoryOfManyQueues(t *testing.T) {
 	const queues, baseMemory, queueMemory, queueMetrics = 200, 35e6, 0.35e6, 16e3
 	d := fixture.NewSecuredDeployment(t) // not parallel: its queues keep the broker busy
+	d.WithoutRaceDetector()
 	ch, _ := d.OpenChannel()
 	names := make([]string, queues)
 	for i := range names {
@@ -143,10 +143,7 @@ func TestMemoryOfManyQueues(t *testing.T) {
 			t.Errorf("/metrics has %d bytes", size)
 		}
 	}
-	metric := "process_resident_memory_bytes"
-	if testkit.RaceEnabled { // the detector's own memory is resident too
-		metric = "go_memstats_next_gc_bytes"
-	}
+	const metric = "process_resident_memory_bytes"
 	if used := r.Counts(metric)[""]; used == 0 || used > baseMemory+queues*queueMemory {
 		t.Errorf("%s is %.0f MB", metric, used/1e6)
 	}
