@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -72,18 +71,6 @@ func runSchedules(t *testing.T, draw func(seed uint64) *schedule, count int) {
 			}
 		})
 	}
-}
-
-// collectLessOften saves a sixth of the time. It needs the memory limit, because a sync.Pool keeps an ended replica alive
-// through one collection. Each cycle would be longer than the last, and keep more replicas, without end.
-func collectLessOften(t *testing.T) {
-	percent := debug.SetGCPercent(400)
-	limit := debug.SetMemoryLimit(256 << 20)
-
-	t.Cleanup(func() {
-		debug.SetGCPercent(percent)
-		debug.SetMemoryLimit(limit)
-	})
 }
 
 // replay runs one schedule and prints its trace. Pauses are jittered and goroutine scheduling varies, so it tries until a
