@@ -33,7 +33,17 @@ type Client struct {
 
 // Connect opens a connection that survives a stall of the test's process. With the library's default heartbeat, 15 seconds end it.
 func Connect(url string) (*amqp.Connection, error) {
-	return amqp.DialConfig(url, amqp.Config{Heartbeat: time.Minute})
+	const handshakeTimeout = 10 * time.Second // of the broker
+	config := amqp.Config{Heartbeat: time.Minute}
+
+	began := time.Now()
+	connection, err := amqp.DialConfig(url, config)
+
+	// The broker cuts a stalled handshake off, which the library can report as a wrong password.
+	if err != nil && time.Since(began) >= handshakeTimeout {
+		return amqp.DialConfig(url, config)
+	}
+	return connection, err
 }
 
 // Dial connects with a channel in confirm mode.
