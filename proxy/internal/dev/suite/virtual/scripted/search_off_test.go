@@ -2,6 +2,7 @@ package scripted
 
 import (
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
@@ -34,7 +35,7 @@ func (a *searchApp) answerFirst(replies ...world.Reply) {
 }
 
 // retryAndTurnSearchOff publishes "late", retries its dead letter while the search fails, and follows the page's remedy.
-func (a *searchApp) retryAndTurnSearchOff(r *world.Replica) {
+func (a *searchApp) retryAndTurnSearchOff(r *world.Replica, settings ...string) {
 	a.w.Publish("late")
 	time.Sleep(30 * time.Second)
 	a.w.WantFinished("late rejected")
@@ -44,7 +45,7 @@ func (a *searchApp) retryAndTurnSearchOff(r *world.Replica) {
 	a.wantNotice(r, searchOff, "Keep the other settings", "unknown-outcome dead letter is then sent without a search")
 
 	r.Stop()
-	r.StartAgain(append([]string{searchOff}, atDefaultTimes...)...)
+	r.StartAgain(slices.Concat([]string{searchOff}, atDefaultTimes, settings)...)
 	time.Sleep(10 * time.Minute)
 }
 
@@ -74,6 +75,21 @@ func TestARetryAfterTheSearchIsTurnedOff(t *testing.T) {
 		app.wantItems("late", 0)
 
 		retryOnlyDeadLetter(w)
+		app.wantExact("late")
+	})
+
+	runSearch(t, "observe mode sends it, under a claim", func(w *world.World, app *searchApp) {
+		r := app.startWithWitness(atDefaultTimes...)
+		w.Handle(func(request world.Request) world.Reply {
+			if request.Earlier == 0 {
+				return slowRejection
+			}
+
+			w.WantRecord("late", dedup.StateProcessing)
+			return app.post(request)
+		})
+
+		app.retryAndTurnSearchOff(r, observeMode)
 		app.wantExact("late")
 	})
 
