@@ -124,6 +124,24 @@ func TestUndecodableMessageIsExplained(t *testing.T) {
 	}
 }
 
+// TestManyQueuesAtOnce shows the race detector what the queues of one process share.
+func TestManyQueuesAtOnce(t *testing.T) {
+	d := fixture.NewDeployment(t, nil) // not parallel: its queues keep the broker busy
+
+	queues := fixture.IDs(d.Queue+".part", 20)
+	for _, queue := range queues {
+		d.Must(d.Client.DeclareClassic(queue, nil))
+		d.Must(d.Client.PublishTo(d.Ctx, queue, fixture.Message(queue), fixture.Message(queue)))
+	}
+
+	r := d.Start(fixture.Env{"QUEUES": strings.Join(queues, ",")})
+	r.WaitConsuming()
+
+	count := float64(len(queues))
+	r.WaitOutcomes(map[string]float64{"done": count, "duplicate": count})
+	d.Once(queues...)
+}
+
 // TestMemoryOfManyQueues holds the program to the figures in docs/5-reference/sizing.md.
 func TestMemoryOfManyQueues(t *testing.T) {
 	const queues, baseMemory, queueMemory, queueMetrics = 200, 35e6, 0.35e6, 16e3
