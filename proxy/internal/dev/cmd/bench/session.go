@@ -18,6 +18,7 @@ type session struct {
 	out      io.Writer
 	servers  testkit.Servers
 	binary   string // path of rabbitonce, given or built
+	copies   string // folder of useFreshCopies, or empty
 	client   *testkit.Client
 	store    *store
 	self     string // this executable, which is the yardsticks too
@@ -44,6 +45,9 @@ func (s *session) open(ctx context.Context) error {
 		return err
 	}
 	if err := s.startServers(ctx); err != nil {
+		return err
+	}
+	if err := s.useFreshCopies(); err != nil {
 		return err
 	}
 	info, err := os.Stat(s.binary)
@@ -91,7 +95,7 @@ func (s *session) close() error {
 	if s.store != nil {
 		err = errors.Join(err, s.store.close())
 	}
-	return errors.Join(err, s.servers.Close())
+	return errors.Join(err, s.servers.Close(), os.RemoveAll(s.copies))
 }
 
 func (s *session) say(format string, args ...any) { _, _ = fmt.Fprintf(s.out, format+"\n", args...) }
