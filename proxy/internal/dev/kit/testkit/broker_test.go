@@ -42,6 +42,19 @@ func TestBroker(t *testing.T) {
 		must(t, client.PublishTo(ctx, "orders", amqp.Publishing{})) // the next one is not blamed
 	})
 
+	t.Run("a connection survives a handshake that the broker cuts off", func(t *testing.T) {
+		proxy, err := NewFaultProxy(broker.Addr, AMQP)
+		must(t, err)
+		closing(t, proxy)
+
+		const connectionClass, startOK = 10, 11
+		firstLogin := proxy.Barrier(ToServer, AMQPMethod(connectionClass, startOK))
+
+		openClient(t, broker.URLVia(proxy.Addr))
+
+		must(t, firstLogin.Wait(ctx))
+	})
+
 	t.Run("counts, with what consumers hold", func(t *testing.T) {
 		awaitCounts := func(want ...int) {
 			must(t, Poll(ctx, pollInterval, func() (bool, error) {
