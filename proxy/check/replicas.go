@@ -28,11 +28,7 @@ func checkReplicas(ctx context.Context, cfg *config.Config) (findings []finding)
 
 	reports, err := replicas.ListAll(ctx, cfg, cfg.Queues, store)
 	if err != nil {
-		if ctx.Err() != nil || isTimedOut(ctx) {
-			return nil // the check of the part that has used up the time says so
-		}
-
-		unreadable := judgeUnreadableReplicas(cfg, err)
+		unreadable := judgeUnreadableReplicas(ctx, cfg, err)
 		unreadable.ifStoreAccepts = true
 		return []finding{unreadable}
 	}
@@ -71,8 +67,16 @@ func compareIDs(ctx context.Context, cfg *config.Config, queue *config.Queue, st
 }
 
 // judgeUnreadableReplicas reports a store that accepts claims, but in which the pause of all replicas cannot be read.
-func judgeUnreadableReplicas(cfg *config.Config, readErr error) finding {
+func judgeUnreadableReplicas(ctx context.Context, cfg *config.Config, readErr error) finding {
 	const subject = findingSubject("replicas")
+
+	// That is no fault of the store. With many queues, every other check may have ended in time.
+	if ctx.Err() != nil || isTimedOut(ctx) {
+		<-ctx.Done()
+		message := "not checked whether they are paused: " + context.Cause(ctx).Error()
+		return subject.warn(message, "run check again with a longer --timeout")
+	}
+
 	enforces := func(queue config.Queue) bool { return queue.Dedup.Mode != dedup.ModeObserve }
 	if cfg.Dedup.OnStoreDown == dedup.StoreDownForward || !slices.ContainsFunc(cfg.Queues, enforces) {
 		return subject.warn("a pause of all replicas would be missed, because "+readErr.Error(), noRemedy)
