@@ -8,10 +8,14 @@ import (
 // dropRepeats removes what the result of another check has said already, or has shown not to apply.
 func dropRepeats(findings []finding) []finding {
 	storeAccepts := slices.ContainsFunc(findings, func(f finding) bool { return f.Message == acceptsClaims })
+	anyFails := slices.ContainsFunc(findings, func(f finding) bool { return f.Level == levelFail })
 
 	var kept []finding
 	for _, f := range findings {
 		if f.ifStoreAccepts && !storeAccepts {
+			continue
+		}
+		if f.ifNothingFails && anyFails {
 			continue
 		}
 

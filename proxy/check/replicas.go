@@ -28,7 +28,11 @@ func checkReplicas(ctx context.Context, cfg *config.Config) (findings []finding)
 
 	reports, err := replicas.ListAll(ctx, cfg, cfg.Queues, store)
 	if err != nil {
-		unreadable := judgeUnreadableReplicas(ctx, cfg, err)
+		if ctx.Err() != nil || isTimedOut(ctx) {
+			return []finding{noTimeForReplicas(ctx)}
+		}
+
+		unreadable := judgeUnreadableReplicas(cfg, err)
 		unreadable.ifStoreAccepts = true
 		return []finding{unreadable}
 	}
@@ -66,17 +70,19 @@ func compareIDs(ctx context.Context, cfg *config.Config, queue *config.Queue, st
 		"change it only while all replicas are paused: "+manual.Address+"docs/2-adopt/conflicts.md#changing-the-id")}
 }
 
+// noTimeForReplicas reports that the time of ctx is over. With many queues, every other check may have ended before.
+func noTimeForReplicas(ctx context.Context) finding {
+	<-ctx.Done() // a socket can time out before ctx has a cause
+	message := "not checked for a pause, another DEDUP_ID_FROM or other consumers: " + context.Cause(ctx).Error()
+
+	warning := findingSubject("replicas").warn(message, "run check again with a longer --timeout")
+	warning.ifNothingFails = true // more time does not help if a server hangs
+	return warning
+}
+
 // judgeUnreadableReplicas reports a store that accepts claims, but in which the pause of all replicas cannot be read.
-func judgeUnreadableReplicas(ctx context.Context, cfg *config.Config, readErr error) finding {
+func judgeUnreadableReplicas(cfg *config.Config, readErr error) finding {
 	const subject = findingSubject("replicas")
-
-	// That is no fault of the store. With many queues, every other check may have ended in time.
-	if ctx.Err() != nil || isTimedOut(ctx) {
-		<-ctx.Done()
-		message := "not checked whether they are paused: " + context.Cause(ctx).Error()
-		return subject.warn(message, "run check again with a longer --timeout")
-	}
-
 	enforces := func(queue config.Queue) bool { return queue.Dedup.Mode != dedup.ModeObserve }
 	if cfg.Dedup.OnStoreDown == dedup.StoreDownForward || !slices.ContainsFunc(cfg.Queues, enforces) {
 		return subject.warn("a pause of all replicas would be missed, because "+readErr.Error(), noRemedy)

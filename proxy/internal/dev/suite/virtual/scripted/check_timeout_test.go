@@ -10,23 +10,26 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
 
-const pauseNotChecked = "not checked whether they are paused"
+const pauseNotChecked = "not checked for a pause"
 
-// The replicas are listed for a few queues at a time, which can outlast every other check.
-func TestCheckWarnsIfItsTimeEndsBeforeItHasReadEveryPause(t *testing.T) {
+// hundredDistantQueues returns a world with the queues q0 to q99, whose network takes this long each way.
+func hundredDistantQueues(latency time.Duration) world.Options {
 	var queues []string
 	for i := range 100 {
 		queues = append(queues, fmt.Sprintf("q%d", i))
 	}
 
-	distantBroker := world.Options{
+	return world.Options{
 		Environ: []string{"QUEUES=" + strings.Join(queues, ",")},
 		Latency: func(int) func() time.Duration {
-			return func() time.Duration { return 75 * time.Millisecond }
+			return func() time.Duration { return latency }
 		},
 	}
+}
 
-	world.Run(t, distantBroker, func(t *testing.T, w *world.World) {
+// The replicas are listed for a few queues at a time, which can outlast every other check.
+func TestCheckWarnsIfItsTimeEndsBeforeItHasReadEveryPause(t *testing.T) {
+	world.Run(t, hundredDistantQueues(75*time.Millisecond), func(t *testing.T, w *world.World) {
 		w.Want("the exit code of pause", w.Command("pause", "q99", "--all-replicas").Code, 0)
 
 		cutOff := w.Command("check")
@@ -47,6 +50,16 @@ func TestCheckBlamesOnlyTheStoreIfThatUsesUpItsTime(t *testing.T) {
 
 		w.Want("the exit code", result.Code, 1)
 		must.Contain(t, result.Stdout, "a slow store may still work")
+		must.Omit(t, result.Stdout, pauseNotChecked)
+	})
+}
+
+func TestCheckAsksForNoMoreTimeIfTheBrokerHangs(t *testing.T) {
+	world.Run(t, hundredDistantQueues(15*time.Second), func(t *testing.T, w *world.World) {
+		result := w.Command("check")
+
+		w.Want("the exit code", result.Code, 1)
+		must.Contain(t, result.Stdout, "FAIL  broker")
 		must.Omit(t, result.Stdout, pauseNotChecked)
 	})
 }
