@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -21,13 +22,20 @@ import (
 // checkProcess reports what only a running process knows, such as a pause or messages that the service rejects.
 func checkProcess(ctx context.Context, process adminclient.Process, cfg *config.Config) (findings []finding) {
 	const timeout = 2 * time.Second // short, because the process need not be running
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 
-	for _, queue := range cfg.QueueNames {
-		state, err := fetchQueueState(ctx, process, queue)
+	for checked, queue := range cfg.QueueNames {
+		call, cancel := context.WithTimeout(ctx, timeout)
+		state, err := fetchQueueState(call, process, queue)
+		cancel()
+
 		if errors.Is(err, syscall.ECONNREFUSED) {
 			return append(findings, findingSubject("process").info("not running yet, or on another host or ADMIN_ADDR"))
+		}
+
+		isRunning := checked > 0
+		if err != nil && isRunning && isTimedOut(ctx) {
+			leftOut := fmt.Sprintf("%d of %d queue(s) not checked", len(cfg.QueueNames)-checked, len(cfg.QueueNames))
+			return append(findings, warnOfTimeout(ctx, "process", leftOut))
 		}
 		if err != nil {
 			return append(findings, findingSubject("process").info("not checked: %v", err))

@@ -29,7 +29,7 @@ func checkReplicas(ctx context.Context, cfg *config.Config) (findings []finding)
 	reports, err := replicas.ListAll(ctx, cfg, cfg.Queues, store)
 	if err != nil {
 		if ctx.Err() != nil || isTimedOut(ctx) {
-			return []finding{noTimeForReplicas(ctx)}
+			return []finding{warnOfTimeout(ctx, "replicas", "not checked for a pause, another DEDUP_ID_FROM or other consumers")}
 		}
 
 		unreadable := judgeUnreadableReplicas(cfg, err)
@@ -68,16 +68,6 @@ func compareIDs(ctx context.Context, cfg *config.Config, queue *config.Queue, st
 
 	return []finding{subject.warn("a running replica has another DEDUP_ID_FROM, so duplicates can be processed twice",
 		"change it only while all replicas are paused: "+manual.Address+"docs/2-adopt/conflicts.md#changing-the-id")}
-}
-
-// noTimeForReplicas reports that the time of ctx is over. With many queues, every other check may have ended before.
-func noTimeForReplicas(ctx context.Context) finding {
-	<-ctx.Done() // a socket can time out before ctx has a cause
-	message := "not checked for a pause, another DEDUP_ID_FROM or other consumers: " + context.Cause(ctx).Error()
-
-	warning := findingSubject("replicas").warn(message, "run check again with a longer --timeout")
-	warning.ifNothingFails = true // more time does not help if a server hangs
-	return warning
 }
 
 // judgeUnreadableReplicas reports a store that accepts claims, but in which the pause of all replicas cannot be read.

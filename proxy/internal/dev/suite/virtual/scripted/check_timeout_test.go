@@ -63,3 +63,19 @@ func TestCheckAsksForNoMoreTimeIfTheBrokerHangs(t *testing.T) {
 		must.Omit(t, result.Stdout, pauseNotChecked)
 	})
 }
+
+func TestCheckAsksTheProcessAboutEveryQueueWhileItHasTime(t *testing.T) {
+	world.Run(t, hundredDistantQueues(10*time.Millisecond), func(t *testing.T, w *world.World) {
+		r := w.Start("first")
+		time.Sleep(10 * time.Second)
+		w.Want("the exit code of pause", r.Command("pause", "q99").Code, 0)
+
+		cutOff := r.Command("check", "--timeout", "1500ms")
+		w.Want("the exit code", cutOff.Code, 0)
+		must.Contain(t, cutOff.Stdout, "of 100 queue(s) not checked: timed out after 1.5s")
+
+		complete := r.Command("check", "--timeout", "1m")
+		must.Contain(t, complete.Stdout, "warn  process of q99")
+		must.Omit(t, complete.Stdout, "queue(s) not checked")
+	})
+}
