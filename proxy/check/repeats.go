@@ -15,8 +15,11 @@ func dropRepeats(findings []finding) []finding {
 		if f.ifStoreAccepts && !storeAccepts {
 			continue
 		}
-		if f.ifNothingFails && anyFails {
-			continue
+
+		// More time does not help if a server hangs, so the failure's remedy comes first.
+		if f.asksForTime && anyFails {
+			f.Level = levelInfo
+			f.Remedy = noRemedy
 		}
 
 		rulesOutOthers := func(other finding) bool { return other.onlyReplicasOn == f.ifOthersOn }

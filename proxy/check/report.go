@@ -85,7 +85,7 @@ type finding struct {
 	ifOthersOn     string // the finding matters only if this queue has consumers other than the replicas
 	onlyReplicasOn string // the finding shows that this queue has no such consumers
 	ifStoreAccepts bool   // the finding matters only if the store accepts claims
-	ifNothingFails bool   // the finding matters only if no check has failed
+	asksForTime    bool   // the finding warns that --timeout was too short
 }
 
 // advise returns the finding with a remedy that contains commands.

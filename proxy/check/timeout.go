@@ -8,6 +8,6 @@ func warnOfTimeout(ctx context.Context, subject findingSubject, leftOut string) 
 	<-ctx.Done() // a socket can time out before ctx has a cause
 
 	warning := subject.warn(leftOut+": "+context.Cause(ctx).Error(), "run check again with a longer --timeout")
-	warning.ifNothingFails = true // more time does not help if a server hangs
+	warning.asksForTime = true
 	return warning
 }

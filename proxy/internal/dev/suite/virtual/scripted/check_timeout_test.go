@@ -49,8 +49,8 @@ func TestCheckBlamesOnlyTheStoreIfThatUsesUpItsTime(t *testing.T) {
 		result := w.Command("check", "--timeout", "1s")
 
 		w.Want("the exit code", result.Code, 1)
-		must.Contain(t, result.Stdout, "a slow store may still work")
-		must.Omit(t, result.Stdout, pauseNotChecked)
+		must.Contain(t, result.Stdout, "a slow store may still work", "info  replicas", pauseNotChecked)
+		must.Omit(t, result.Stdout, "warn  replicas", "a longer --timeout")
 	})
 }
 
@@ -59,8 +59,8 @@ func TestCheckAsksForNoMoreTimeIfTheBrokerHangs(t *testing.T) {
 		result := w.Command("check")
 
 		w.Want("the exit code", result.Code, 1)
-		must.Contain(t, result.Stdout, "FAIL  broker")
-		must.Omit(t, result.Stdout, pauseNotChecked)
+		must.Contain(t, result.Stdout, "FAIL  broker", "info  replicas", pauseNotChecked)
+		must.Omit(t, result.Stdout, "warn  replicas", "a longer --timeout")
 	})
 }
 
