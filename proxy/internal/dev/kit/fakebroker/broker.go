@@ -138,7 +138,7 @@ func (b *Broker) Publish(queue, id string, body []byte, confirmed func()) bool {
 	if b.down {
 		return false
 	}
-	p := properties{MessageId: id, DeliveryMode: amqp.Persistent}
+	p := properties{Publishing: amqp.Publishing{MessageId: id, DeliveryMode: amqp.Persistent}}
 	m := &message{key: queue, properties: p, body: body}
 	if q := b.queues[queue]; q != nil && !q.refuses(m) {
 		b.commitLocked(func() { q.push(m) }, confirmed)
@@ -220,12 +220,16 @@ type Message struct {
 
 	Exchange, Key string
 	Publishing    amqp.Publishing // all of it
+	HasPriority   bool            // tells a Publishing.Priority of 0 from none
 }
 
 func (m *message) view() Message {
-	p := amqp.Publishing(m.properties)
+	p := m.properties.Publishing
 	p.Headers, p.Body = maps.Clone(p.Headers), m.body
-	return Message{ID: p.MessageId, Headers: p.Headers, Body: p.Body, Exchange: m.exchange, Key: m.key, Publishing: p}
+	return Message{
+		ID: p.MessageId, Headers: p.Headers, Body: p.Body, Exchange: m.exchange, Key: m.key, Publishing: p,
+		HasPriority: m.properties.hasPriority(),
+	}
 }
 
 // Messages returns all that is in a queue: from its head, and then what is unacknowledged.

@@ -4,7 +4,7 @@
 // testing/synctest.
 //
 // It implements what rabbitonce uses: the built-in exchange types, exchange bindings, alternate exchanges,
-// classic and quorum queues, prefetch,
+// classic and quorum queues, priorities, prefetch,
 // confirms, transactions of acks, returns, TTL, expiry, dead-lettering, length and delivery limits, the consumer timeout, delayed retries, alarms,
 // policies, and the part of the management API that shows them. It closes a channel or connection where RabbitMQ does, with the
 // same error text. An unsupported method closes the connection with 540 NOT_IMPLEMENTED. [Broker.Drops] lists what it has deleted.

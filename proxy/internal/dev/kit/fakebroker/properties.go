@@ -24,7 +24,10 @@ type message struct {
 }
 
 // properties are those of a content header. Body is not used.
-type properties amqp.Publishing
+type properties struct {
+	amqp.Publishing
+	zeroPriority bool // the priority is present, and 0
+}
 
 // fields are in their order on the wire. The first has the highest flag (section 4.2.6.1 of the specification).
 func (p *properties) fields() []any {
@@ -34,7 +37,10 @@ func (p *properties) fields() []any {
 	}
 }
 
-const firstFlag = 1 << 15
+const (
+	firstFlag    = 1 << 15
+	priorityFlag = 1 << 11
+)
 
 // contentHeader reads the payload of a header frame.
 func contentHeader(payload []byte) (size uint64, p properties, err error) {
@@ -56,15 +62,18 @@ func contentHeader(payload []byte) (size uint64, p properties, err error) {
 			*to = time.Unix(int64(d.llong()), 0)
 		}
 	}
+	p.zeroPriority = flags&priorityFlag != 0 && p.Priority == 0
 	return size, p, d.err
 }
 
-// encode writes the payload of a header frame. Like the AMQP library, it leaves out what has the zero value.
+// encode writes the payload of a header frame. Like the AMQP library, it leaves out what has the zero value, except for
+// a priority of 0 that was published.
 func (p *properties) encode(size int) []byte {
 	var head, values encoder
 	var flags uint16
 	for i, field := range p.fields() {
-		if reflect.ValueOf(field).Elem().IsZero() {
+		isZeroPriority := firstFlag>>i == priorityFlag && p.zeroPriority
+		if reflect.ValueOf(field).Elem().IsZero() && !isZeroPriority {
 			continue
 		}
 		flags |= firstFlag >> i

@@ -23,7 +23,7 @@ type queue struct {
 
 	places    uint64
 	returned  []*message // those that came back to a quorum queue: they go out first
-	ready     []*message
+	ready     []*message // the highest rank first
 	delayed   []*message // came back, and wait for a delayed retry
 	stuck     []*message // dead, with no queue that takes them
 	out       []*message // with consumers
@@ -81,7 +81,7 @@ func (q *queue) refuses(m *message) bool {
 	return q.settings.rejectPublish && q.exceeded(m) != ""
 }
 
-// push puts a new message at the end.
+// push puts a new message behind the others of its rank.
 func (q *queue) push(m *message) {
 	if q.gone {
 		return
@@ -94,7 +94,7 @@ func (q *queue) push(m *message) {
 	if own, ok := parseMilliseconds(m.properties.Expiration); ok {
 		m.due = earliest(m.due, time.Now().Add(own))
 	}
-	q.ready = append(q.ready, m)
+	q.enqueue(m)
 	q.settle()
 }
 
@@ -160,6 +160,7 @@ func (q *queue) settle() {
 	q.endDelays()
 	q.retryStuck(false)
 	q.handOut()
+	q.expireRanks()
 	for key := q.exceeded(); key != "" && !q.settings.rejectPublish && q.head() != nil; key = q.exceeded() {
 		q.deadLetter(q.pop(), key)
 	}
@@ -171,6 +172,9 @@ func (q *queue) arm() {
 	next := q.expiry()
 	if m := q.head(); m != nil {
 		next = earliest(next, m.due)
+	}
+	for _, at := range q.rankHeads() {
+		next = earliest(next, q.ready[at].due)
 	}
 	for _, m := range slices.Concat(q.delayed, q.stuck) {
 		next = earliest(next, m.retry)
@@ -191,7 +195,7 @@ func (q *queue) disarm() {
 	}
 }
 
-// handOut gives messages to consumers that have room, in turn. A message expires only at the head.
+// handOut gives messages to consumers that have room, in turn. A message expires only at the head, but see expireRanks.
 func (q *queue) handOut() {
 	for m := q.head(); m != nil; m = q.head() {
 		if isDue(m.due) {

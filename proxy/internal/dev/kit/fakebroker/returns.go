@@ -3,7 +3,6 @@ package fakebroker
 import (
 	"fmt"
 	"slices"
-	"sort"
 	"time"
 )
 
@@ -27,8 +26,7 @@ func (q *queue) takeBack(m *message, how way) {
 	}
 	m.redelivered = true
 	if q.kind != quorum {
-		at := sort.Search(len(q.ready), func(i int) bool { return q.ready[i].place > m.place })
-		q.ready = slices.Insert(q.ready, at, m)
+		q.putInOldPlace(m)
 		return
 	}
 	s := &q.settings
@@ -43,7 +41,7 @@ func (q *queue) takeBack(m *message, how way) {
 		m.retry = time.Now().Add(min(s.retryMin*time.Duration(max(1, m.returns)), s.retryMax))
 		q.delayed = append(q.delayed, m)
 	case s.deliveryLimit < 0 && (how == byNack || how == byReject && !q.broker.since(4, 3)):
-		q.ready = append(q.ready, m)
+		q.enqueue(m)
 	default:
 		q.returned = append(q.returned, m)
 	}

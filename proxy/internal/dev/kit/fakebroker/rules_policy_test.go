@@ -29,7 +29,7 @@ func TestTheFakeObeysPolicies(t *testing.T) {
 }
 
 func conformToPolicies(t *testing.T, srv server) {
-	for i, r := range slices.Concat(policyRules, routingRules) {
+	for i, r := range slices.Concat(policyRules, routingRules, priorityRules) {
 		for _, kind := range r.queueKinds() {
 			t.Run(r.name+"/"+kind, func(t *testing.T) {
 				t.Parallel()

@@ -1,18 +1,13 @@
 package fakebroker
 
-import (
-	"maps"
-
-	amqp "github.com/rabbitmq/amqp091-go"
-)
+import amqp "github.com/rabbitmq/amqp091-go"
 
 // Send routes any message at once, as if a client had published it. It reports whether the broker is up, and the message has
-// queues of which none refuses it.
+// queues of which none refuses it. For the priority 0, see WithPriority.
 func (b *Broker) Send(exchange, key string, m amqp.Publishing) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	p := properties(m)
-	p.Headers, p.Body = maps.Clone(m.Headers), nil
+	p := propertiesOf(m)
 	targets := b.route(exchange, p.Headers, append([]string{key}, carbonCopies(&p)...)...)
 	taken := !b.down && len(targets) > 0
 	for _, q := range targets {
