@@ -3,16 +3,16 @@ package forward
 import (
 	"context"
 	"fmt"
-	"io"
 	"math"
 	"net/http"
 	"slices"
+	"strings"
 
 	"rabbitonce/forward/internal/suspicious"
 )
 
 const (
-	maxAnswerBody = 64 << 10 // the rest is not read, and the connection is closed
+	maxAnswerBody = 64 << 10 // the start, which is judged; answer_rest.go reads the rest of a success
 	maxExcerpt    = 1 << 10  // kept for the dead letter
 	minReadSpace  = 4 << 10  // free bytes in the buffer before each read of a body
 )
@@ -25,7 +25,8 @@ func (p *post) readAnswer(ctx context.Context, conn *conn) (result Result, reusa
 	buffered := conn.buffered()
 
 	status, body, isSimple := parseSimpleAnswer(buffered)
-	if !isSimple || p.needsHeader(status) {
+	mayHaveFailText := len(body) > 0 && p.client.seeksFailText(status) // the headers say how the body is encoded
+	if !isSimple || mayHaveFailText || p.needsHeader(status) {
 		return p.readFullAnswer(ctx, conn)
 	}
 
@@ -54,30 +55,45 @@ func (p *post) readFullAnswer(ctx context.Context, conn *conn) (result Result, r
 		return Result{Outcome: Unknown, Status: status, Err: err}, false
 	}
 
-	conn.readLimit = math.MaxInt // readBody has its own limit
-	body, complete, err := p.readBody(response)
+	conn.readLimit = math.MaxInt // readStart has its own limit
+	body := &bodyReader{in: response.Body}
+
+	start, err := p.readStart(body)
+	if err == nil {
+		result = p.classifyAnswer(status, response.Header, start)
+	}
+	if err == nil && result.Succeeded() {
+		err = p.finishSuccess(conn, response, body, start, &result)
+	}
 	if err != nil {
 		err = p.wrapError(ctx, "while the answer was read", redactQuotes(err))
-		return p.incompleteResult(status, body, err), false
+		return p.incompleteResult(status, start, err), false
 	}
 
-	result = p.classifyAnswer(status, response.Header, body)
 	wasDone := result.Outcome == Done
-
 	result.checkTrailer(response.Trailer)
 	if wasDone && result.Outcome != Done {
-		result.Excerpt = p.excerpt(body) // that of a success may have secrets
+		result.Excerpt = p.excerpt(start) // that of a success may have secrets
+	}
+	if result.Outcome != Done {
+		result.Answer = nil
 	}
 
-	p.reportIfSuspicious(&result, &suspicious.Answer{Header: response.Header, Body: body})
+	p.reportIfSuspicious(&result, &suspicious.Answer{Header: response.Header, Body: start})
 
-	if p.request.KeepAnswer && result.Outcome == Done {
-		result.Answer = p.keepHTTPAnswer(response, body)
-		complete = result.Answer.Err == nil
-	}
-
-	reusable = complete && !response.Close && !conn.hasUnread()
+	reusable = body.ended() && !response.Close && !announcesForbiddenBody(response) && !conn.hasUnread()
 	return result, reusable
+}
+
+// announcesForbiddenBody reports whether the headers of a 204 announce a body. uvicorn sends that body a moment later, and
+// it would be read as the answer to the next request.
+func announcesForbiddenBody(response *http.Response) bool {
+	if response.StatusCode != http.StatusNoContent {
+		return false
+	}
+
+	length := strings.TrimLeft(response.Header.Get("Content-Length"), "0")
+	return length != "" || len(response.TransferEncoding) > 0
 }
 
 // needsHeader reports whether the result must describe the answer's headers. An ordinary success needs no such
@@ -101,27 +117,23 @@ func (p *post) incompleteResult(status int, body []byte, err error) Result {
 	}
 }
 
-// readBody reads the answer's body, up to the request's limit, into the post's reusable buffer.
-// complete reports that the end of the body was reached.
-func (p *post) readBody(response *http.Response) (body []byte, complete bool, err error) {
-	if response.ContentLength == 0 {
-		return nil, true, nil
-	}
-
+// readStart reads the answer's body, up to the request's limit, into the post's reusable buffer.
+func (p *post) readStart(body *bodyReader) (start []byte, err error) {
 	limit := p.request.answerLimit()
-	body = p.answerBuffer[:0]
-	for len(body) < limit && err == nil {
-		body = slices.Grow(body, minReadSpace)
-		free := body[len(body):min(cap(body), limit)]
+
+	start = p.answerBuffer[:0]
+	for len(start) < limit && err == nil {
+		start = slices.Grow(start, minReadSpace)
+		free := start[len(start):min(cap(start), limit)]
 
 		var n int
-		n, err = response.Body.Read(free)
-		body = body[:len(body)+n]
+		n, err = body.Read(free)
+		start = start[:len(start)+n]
 	}
-	p.answerBuffer = body
+	p.answerBuffer = start
 
-	if err == io.EOF {
-		return body, true, nil
+	if body.ended() {
+		return start, nil
 	}
-	return body, false, err
+	return start, err
 }

@@ -9,7 +9,7 @@ import (
 const (
 	// maxBatch keeps the keys and properties of a batch well below the 1 MB that nginx accepts.
 	maxBatch = 1000
-	// MaxBatchAnswer is how much of the answer to a batch is read.
+	// MaxBatchAnswer is how much of the answer to a batch is judged.
 	MaxBatchAnswer = 1 << 20
 )
 
@@ -47,7 +47,7 @@ func (c *Config) checkBatch() (problems []error) {
 	return problems
 }
 
-// answerLimit is how much of the answer's body is read.
+// answerLimit is how much of the answer's body is kept and judged.
 func (r *Request) answerLimit() int {
 	if r.Batch > 0 {
 		return MaxBatchAnswer

@@ -11,6 +11,10 @@ import (
 )
 
 // A call is a request that carries no message: a health check, a probe, a lookup or a search. Each starts in beginCall.
+//
+// Unlike Post, a call reads only as much of an answer as it judges, and a login does the same. Hanging up can cut no work
+// short. Both write their whole body before they read, so an early answer does not end the upload. Neither reuses its
+// connection.
 
 const (
 	// callTimeout limits a call, from its turn on.

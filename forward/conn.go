@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -18,8 +19,8 @@ var (
 	expiredDeadline = time.Unix(1, 0)
 )
 
-// conn is a connection to the service that carries one request at a time. Only interrupt may be called by other
-// goroutines.
+// conn is a connection to the service that carries one request at a time. Other goroutines may only interrupt it, and
+// write a large body.
 type conn struct {
 	net.Conn
 	socket    net.Conn
@@ -32,6 +33,8 @@ type conn struct {
 
 	header  []byte // copy of the latest header, to parse it again if net/http refuses it
 	copying bool   // Read appends to header
+
+	piecesWritten atomic.Int64 // of large bodies
 
 	openedAt    time.Time
 	idleSince   time.Time     // when the connection was last pooled
@@ -81,7 +84,7 @@ func (c *conn) hasUnread() bool {
 	}
 
 	// After the deadline a read does not block, but TLS still returns what it has buffered.
-	_ = c.SetReadDeadline(expiredDeadline)
+	c.interruptReads()
 	var buffer [1]byte
 	n, err := c.Conn.Read(buffer[:])
 	return n > 0 || !errors.Is(err, os.ErrDeadlineExceeded)
@@ -132,6 +135,16 @@ func (c *conn) Close() error {
 func (c *conn) abort() {
 	c.unwatch()
 	_ = c.socket.Close()
+}
+
+// interruptReads fails current and future reads, until the next request sets its deadline.
+func (c *conn) interruptReads() {
+	_ = c.SetReadDeadline(expiredDeadline) //nolint:errcheck // on a closed connection, reads fail anyway
+}
+
+// interruptWrites is like interruptReads, for writes.
+func (c *conn) interruptWrites() {
+	_ = c.SetWriteDeadline(expiredDeadline) //nolint:errcheck // on a closed connection, writes fail anyway
 }
 
 // interruptWhenDone makes reads and writes on socket fail once ctx ends, unless stop is called first.

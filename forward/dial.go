@@ -37,18 +37,18 @@ func (t *target) configureDialing(cfg *Config) {
 		t.dialAddress = dialer.DialContext
 	}
 
-	isSearch := t.variable == lookupVariable && cfg.Searches()
+	// Only a lookup depends on the answer's body, which it searches for FORWARD_FAIL_TEXT or FORWARD_LOOKUP_TEXT.
+	needBody := t.variable == lookupVariable && (cfg.FailText != "" || cfg.Searches())
+
 	if t.php != nil {
-		if isSearch {
+		if needBody {
 			t.php.transport.MaxBody = maxSearchAnswer + 1 // the extra byte shows that an answer was cut
 		}
 		t.transport = t.php.transport
 		return
 	}
 
-	// Only a lookup depends on the answer's body, which it searches for FORWARD_FAIL_TEXT or FORWARD_LOOKUP_TEXT.
-	searchesFailText := t.variable == lookupVariable && cfg.FailText != ""
-	t.transport = oneShot{target: t, needBody: searchesFailText || isSearch}
+	t.transport = oneShot{target: t, needBody: needBody}
 }
 
 // openConn opens a connection, with TLS for an https URL.

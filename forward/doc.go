@@ -18,6 +18,9 @@
 // refuses plain HTTP (tlsport.go) or speaks another protocol (wrongport.go). Every other request without a complete
 // answer is Unknown, because the service may have done the work.
 //
+// A success counts when the exchange has ended. Post reads a long one to its end (answer_rest.go), and finishes the upload
+// after an early one (upload.go), because hanging up would abort the handler.
+//
 // # Life cycle and goroutines
 //
 // New opens no connection. Post runs on the caller's goroutine. A second goroutine writes a large body while the answer

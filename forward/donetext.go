@@ -29,9 +29,17 @@ func (c *Client) lacksDoneText(status int, header http.Header, body []byte) bool
 	if is3xx(status) {
 		return !strings.Contains(searchedLocation(header), c.config.DoneText)
 	}
+	return !c.hasDoneText(header, body)
+}
+
+// hasDoneText reports whether FORWARD_DONE_TEXT is set, and is in the start of a body.
+func (c *Client) hasDoneText(header http.Header, body []byte) bool {
+	if c.config.DoneText == "" {
+		return false
+	}
 
 	text := []byte(c.config.DoneText)
-	return !bytes.Contains(body, text) && !bytes.Contains(readable.Decode(header, body, maxAnswerBody), text)
+	return bytes.Contains(body, text) || bytes.Contains(readable.Decode(header, body, maxAnswerBody), text)
 }
 
 // searchedLocation returns the part of a redirect's Location that can confirm the work. It leaves out what a redirect

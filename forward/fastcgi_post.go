@@ -5,7 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"math"
+	"net/http"
 	"strings"
 
 	"rabbitonce/forward/internal/fastcgi"
@@ -51,16 +53,29 @@ func (f fastCGI) encode(p *post, uri string) (dropped int, err error) {
 
 func (fastCGI) writeBody(conn *conn, body []byte) error { return fastcgi.WriteBody(conn.socket, body) }
 
+// readsAfterAnswer is false, because the end record also ends the script's input, even with fastcgi_finish_request.
+func (fastCGI) readsAfterAnswer() bool { return false }
+
 // readAnswer reads and classifies the script's answer. PHP's errors go into the excerpt of a failure, and otherwise
 // into the log. A FastCGI connection is never reusable.
+//
+// Every answer is read to its end record, and none is settled before: PHP reports a fatal error last.
 func (fastCGI) readAnswer(ctx context.Context, p *post, conn *conn) (result Result, reusable bool) {
 	conn.readLimit = math.MaxInt // ReadAnswer has its own limits
-	answer, kept, err := p.readFastCGIAnswer(conn.reader)
+
+	var failText []byte
+	answer, kept, err := p.readFastCGIAnswer(conn.reader, func(status int, header http.Header, body io.Reader) {
+		failText = p.scanForFailText(status, header, body)
+	})
 	if err != nil {
 		err = p.wrapError(ctx, "after the request began to be sent", err)
 		result = p.incompleteResult(answer.Status, answer.Body, err)
 	} else {
 		result = p.classifyAnswer(answer.Status, answer.Header, answer.Body)
+		if result.Outcome == Done && failText != nil { // it came after the start
+			p.applyFailText(&result, failText)
+		}
+
 		result.applyPHPProblem(&answer)
 		p.reportIfSuspicious(&result, &suspicious.Answer{
 			Header: answer.Header,

@@ -177,12 +177,12 @@ func (c *Client) sendHealthRequest(request *http.Request) healthAnswer {
 	isWanted := c.config.CheckHealthStatus(status) == nil
 
 	switch {
-	case is2xx(status) && c.config.HealthPath == healthByLookup && len(c.failText) > 0:
-		answer.Body, err = io.ReadAll(io.LimitReader(response.Body, maxAnswerBody))
+	case c.config.HealthPath == healthByLookup && c.seeksFailText(status):
+		answer.Body, err = io.ReadAll(io.LimitReader(response.Body, maxSearchAnswer))
 		if err != nil {
 			return healthAnswer{err: err}
 		}
-		answer.hasFailText = c.findFailText(status, answer.Body) >= 0
+		answer.hasFailText = c.hasFailText(answer.Answer)
 	case !is2xx(status), !isWanted, c.awaitsProof():
 		answer.Body, _ = io.ReadAll(io.LimitReader(response.Body, maxExcerpt)) //nolint:errcheck // the status decides
 	}

@@ -20,7 +20,7 @@ var errInvalidLength = errors.New("the answer's Content-Length is invalid")
 
 // Answer is the service's answer to a request that is done.
 //
-// Keeping an answer never changes an outcome: that is decided first, by the same part of the body as for any request.
+// Keeping an answer never changes an outcome: that is decided by the same rules as for any request.
 type Answer struct {
 	Status int
 	Header http.Header
@@ -44,38 +44,39 @@ func (c *Config) AllowsContent() bool {
 	return false
 }
 
-// keepHTTPAnswer reads the body after start, which has decided the outcome, and returns the whole answer.
-func (p *post) keepHTTPAnswer(response *http.Response, start []byte) *Answer {
-	kept := &Answer{Status: response.StatusCode, Header: response.Header}
+// keepHTTPAnswer reads the body after start, which has decided the outcome. It returns the whole answer, and all of the
+// body that has been read. A caller waits for this answer, so even a settled success has until the deadline.
+func (p *post) keepHTTPAnswer(response *http.Response, rest io.Reader, start []byte) (kept *Answer, read []byte) {
+	kept = &Answer{Status: response.StatusCode, Header: response.Header}
 
 	// readMalformedHeader treats a body of unknown length as empty.
 	announced := response.Header.Get("Content-Length")
 	if response.ContentLength == 0 && announced != "" && announced != "0" {
 		kept.Err = errInvalidLength
-		return kept
+		return kept, start
 	}
 
-	whole := io.MultiReader(bytes.NewReader(start), response.Body)
-	body, err := io.ReadAll(io.LimitReader(whole, MaxKeptAnswer+1))
+	whole := io.MultiReader(bytes.NewReader(start), rest)
+	read, err := io.ReadAll(io.LimitReader(whole, MaxKeptAnswer+1))
 	if err != nil {
 		kept.Err = p.client.redact(fmt.Errorf("the answer broke off: %w", redactQuotes(err)))
-		return kept
+		return kept, read
 	}
 
-	kept.setBody(body)
-	return kept
+	kept.setBody(read)
+	return kept, read
 }
 
 // readFastCGIAnswer returns the answer as far as it decides the outcome. With Request.KeepAnswer, it also returns the
 // whole answer.
-func (p *post) readFastCGIAnswer(in io.Reader) (answer fastcgi.Answer, kept *Answer, err error) {
+func (p *post) readFastCGIAnswer(in io.Reader, scan fastcgi.Scan) (answer fastcgi.Answer, kept *Answer, err error) {
 	limit := p.request.answerLimit()
 	if !p.request.KeepAnswer {
-		answer, err = fastcgi.ReadAnswer(in, limit)
+		answer, err = fastcgi.ScanAnswer(in, limit, scan)
 		return answer, nil, err
 	}
 
-	answer, err = fastcgi.ReadAnswer(in, MaxKeptAnswer+1)
+	answer, err = fastcgi.ScanAnswer(in, MaxKeptAnswer+1, scan)
 	kept = &Answer{Status: answer.Status, Header: answer.Header}
 	if answer.Fatal != nil { // the script may have sent Delivery-Action: done before it died
 		kept.Err = fastcgi.ErrFatal

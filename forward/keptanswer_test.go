@@ -60,7 +60,8 @@ func TestKeepingAnAnswerChangesNoOutcome(t *testing.T) {
 			err     error
 		}{
 			{"failed" + padding, Fail, nil},
-			{padding + "failed", Done, nil},
+			{padding + "failed", Fail, nil},
+			{strings.Repeat("x", 2*MaxKeptAnswer) + "failed", Fail, nil},
 			{strings.Repeat("x", MaxKeptAnswer+1), Done, ErrAnswerTooLarge},
 		} {
 			plain := client.Post(t.Context(), &Request{Body: []byte(c.body)})

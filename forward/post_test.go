@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -115,13 +116,17 @@ func TestPostAnswers(t *testing.T) {
 	}
 }
 
-// An answer without end counts once the bound is reached, and its connection is
-// closed: the service notices.
+// An answer without end is unknown at the deadline, and its connection is closed: the service notices.
 func TestPostEndlessAnswer(t *testing.T) {
 	noticed := make(chan struct{})
+	notice := sync.OnceFunc(func() { close(noticed) })
+
 	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
-		defer close(noticed)
-		c.request()
+		if !c.request() {
+			return
+		}
+		defer notice()
+
 		c.send("HTTP/1.1 200 OK\r\n\r\n")
 		block := make([]byte, 4096)
 		for {
@@ -130,8 +135,10 @@ func TestPostEndlessAnswer(t *testing.T) {
 			}
 		}
 	})
-	result := newTestClient(t, server.url()).Post(t.Context(), &Request{})
-	checkOutcome(t, result, Done)
+
+	wantTimeout(t, func(timeout time.Duration) Result {
+		return newTestClient(t, server.url()).Post(t.Context(), &Request{Timeout: timeout})
+	})
 	<-noticed
 }
 

@@ -1,6 +1,9 @@
 package forward
 
-import "context"
+import (
+	"context"
+	"slices"
+)
 
 // protocol is how a POST and its answer look on a connection. Everything else is shared: the headers, connecting, the
 // permit, the lease, the deadline, and what an answer means.
@@ -9,6 +12,8 @@ type protocol interface {
 	// that are too large.
 	encode(p *post, uri string) (dropped int, err error)
 	writeBody(conn *conn, body []byte) error
+	// readsAfterAnswer reports whether a handler can go on reading the body after its complete answer.
+	readsAfterAnswer() bool
 	// readAnswer reads and classifies the answer. reusable reports that the connection can carry another request.
 	readAnswer(ctx context.Context, p *post, conn *conn) (result Result, reusable bool)
 }
@@ -32,10 +37,20 @@ func (http1) encode(p *post, uri string) (dropped int, err error) {
 	return dropped, nil
 }
 
+// writeBody writes in pieces, whose count shows that the service still reads.
 func (http1) writeBody(conn *conn, body []byte) error {
-	_, err := conn.Write(body)
-	return err
+	const pieceSize = 256 << 10
+
+	for piece := range slices.Chunk(body, pieceSize) {
+		if _, err := conn.Write(piece); err != nil {
+			return err
+		}
+		conn.piecesWritten.Add(1)
+	}
+	return nil
 }
+
+func (http1) readsAfterAnswer() bool { return true }
 
 func (http1) readAnswer(ctx context.Context, p *post, conn *conn) (Result, bool) {
 	return p.readAnswer(ctx, conn)

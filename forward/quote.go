@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"sync"
@@ -51,8 +52,12 @@ func (q *quotes) setSearch(line string) {
 // quote returns an answer's WWW-Authenticate and text as one line. A proxy's own page says no more than its status.
 func (c *Client) quote(answer proxies.Answer) string {
 	text := readable.Decode(answer.Header, answer.Body, maxAnswerBody)
-	if at := c.findFailText(answer.Status, text); at > maxQuote/2 {
-		text = text[at:]
+	if c.seeksFailText(answer.Status) {
+		found := new(readable.Finder).FindIn(answer.Header, answer.Body, c.failText)
+		at := bytes.Index(text, c.failText)
+		if isNearStart := at >= 0 && at <= maxQuote/2; found != nil && !isNearStart {
+			text = found
+		}
 	}
 
 	if proxies.IsStockPage(text) {

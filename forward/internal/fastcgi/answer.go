@@ -2,6 +2,7 @@ package fastcgi
 
 import (
 	"bufio"
+	"bytes"
 	"io"
 	"net/http"
 	"regexp"
@@ -24,6 +25,14 @@ type Answer struct {
 // ReadAnswer reads up to the end record, and keeps at most limit bytes each of the body, stderr and a fatal error.
 // An error wraps a Problem, and comes with the part of the answer that had arrived.
 func ReadAnswer(in io.Reader, limit int) (Answer, error) {
+	return ScanAnswer(in, limit, func(int, http.Header, io.Reader) {})
+}
+
+// Scan looks at a body as it arrives. It need not read to the end, nor report a read error.
+type Scan func(status int, header http.Header, body io.Reader)
+
+// ScanAnswer is like ReadAnswer, and also shows the whole body to scan.
+func ScanAnswer(in io.Reader, limit int, scan Scan) (Answer, error) {
 	body := fatalScanner{limit: limit, markers: displayedFatals}
 	stderr := fatalScanner{limit: limit, markers: loggedFatals}
 	stdout := &stdoutReader{in: in, stderr: &stderr}
@@ -35,6 +44,8 @@ func ReadAnswer(in io.Reader, limit int) (Answer, error) {
 	// headerReader has read ahead into the body. Neither Peek nor Write can fail here.
 	bodyStart, _ := headerReader.Peek(headerReader.Buffered())
 	_, _ = body.Write(bodyStart)
+
+	scan(status, header, io.MultiReader(bytes.NewReader(bodyStart), io.TeeReader(stdout, &body)))
 	if _, copyErr := io.Copy(&body, stdout); copyErr != nil {
 		err = copyErr
 	}

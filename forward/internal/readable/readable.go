@@ -1,4 +1,5 @@
 // Package readable prepares the body of an error response for an operator, who gets to see only its beginning.
+// A Finder searches a body for a text, in the encodings that Decode knows.
 //
 // In a dead letter's x-rabbitonce-response, a redirect begins with its Location, without the query. A web page or a
 // traceback can be reduced to the error in its first 64 KiB. Long strings of JSON can lose their middle.
@@ -63,9 +64,7 @@ func charsetOf(contentType string, body []byte) encoding.Encoding {
 		return encoding.Nop
 	}
 
-	_, parameters, _ := mime.ParseMediaType(contentType) // nil if malformed
-	declared, err := htmlindex.Get(parameters["charset"])
-	if err == nil && declared != unicode.UTF8 {
+	if declared := declaredCharset(contentType); declared != nil {
 		return declared
 	}
 
@@ -75,6 +74,16 @@ func charsetOf(contentType string, body []byte) encoding.Encoding {
 		return encoding.Nop
 	}
 	return charmap.Windows1252 // includes the letters of Latin-1
+}
+
+// declaredCharset returns the character set that a Content-Type names, or nil if that is UTF-8 or unknown.
+func declaredCharset(contentType string) encoding.Encoding {
+	_, parameters, _ := mime.ParseMediaType(contentType) // nil if malformed
+	declared, err := htmlindex.Get(parameters["charset"])
+	if err != nil || declared == unicode.UTF8 {
+		return nil
+	}
+	return declared
 }
 
 const tracebackStart = "Traceback (most recent call last):"

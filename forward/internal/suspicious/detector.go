@@ -1,9 +1,10 @@
 package suspicious
 
 import (
-	"bytes"
 	"net/http"
 	"sync/atomic"
+
+	"rabbitonce/forward/internal/readable"
 )
 
 // baselineSize is how many successes in a row show what the handler's answers look like.
@@ -51,7 +52,7 @@ func (d *Detector) Detect(a *Answer) Kind {
 
 // isError reports whether an answer is a redirect or a server error, or contains FORWARD_FAIL_TEXT.
 func (d *Detector) isError(a *Answer) bool {
-	hasFailText := len(d.FailText) > 0 && bytes.Contains(a.Body, d.FailText)
+	hasFailText := len(d.FailText) > 0 && new(readable.Finder).FindIn(a.Header, a.Body, d.FailText) != nil
 	return hasFailText || a.Status/100 == 3 || a.Status/100 == 5
 }
 

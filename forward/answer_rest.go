@@ -1,0 +1,74 @@
+package forward
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"time"
+)
+
+// The start of an answer decides its outcome. But hanging up after it aborts a handler that is still printing, and has
+// yet to save. So the rest of a success is read too, and discarded. Other outcomes hang up.
+
+// maxLinger is how long a settled success waits for its rest.
+const maxLinger = 2 * time.Second
+
+// finishSuccess reads a success to its end, and keeps its body if the request asks for that. start is what has been
+// read. An error means that the answer broke off, and that the work may be unfinished.
+func (p *post) finishSuccess(conn *conn, response *http.Response, body *bodyReader, start []byte, result *Result) error {
+	isLong := !body.ended()
+
+	read := start
+	if p.request.KeepAnswer && result.Outcome == Done {
+		result.Answer, read = p.keepHTTPAnswer(response, body, start)
+	}
+	if !isLong {
+		return nil
+	}
+
+	isSettled := p.isSettled(response, start, result.Outcome)
+	if isSettled {
+		linger := time.AfterFunc(maxLinger, conn.interruptReads)
+		defer func() {
+			if hasFired := !linger.Stop(); hasFired { // the interruption could hit the next request
+				response.Close = true
+			}
+		}()
+	}
+
+	found := p.scanForFailText(response.StatusCode, response.Header, io.MultiReader(bytes.NewReader(read), body))
+	_, err := io.Copy(io.Discard, body)
+	if err != nil && !isSettled {
+		return err
+	}
+
+	if found != nil {
+		p.applyFailText(result, found)
+	}
+	return nil
+}
+
+// isSettled reports whether the start of a success shows that the handler has decided, so that the success stands even
+// if its rest never comes. A streamed 2xx does not: a server sends that status with the handler's first output.
+func (p *post) isSettled(response *http.Response, start []byte, outcome Outcome) bool {
+	isComposed := response.ContentLength >= 0 // the handler knew the whole answer
+	isChosen := outcome == Accepted || !is2xx(response.StatusCode)
+	return isComposed || isChosen || p.client.hasDoneText(response.Header, start)
+}
+
+// bodyReader reads an answer's body, and remembers how it ended. A connection reports a reset only once, and then looks
+// as if it had been closed in good order.
+type bodyReader struct {
+	in  io.Reader
+	err error // returned by every further Read
+}
+
+func (b *bodyReader) Read(p []byte) (n int, err error) {
+	if b.err == nil {
+		n, b.err = b.in.Read(p)
+	}
+	return n, b.err
+}
+
+// ended reports whether the whole body has been read.
+func (b *bodyReader) ended() bool { return b.err == io.EOF }
