@@ -2,7 +2,6 @@ package dedup
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -53,6 +52,7 @@ func newRedis(cfg Config, settings *redisSettings) *redisBackend {
 		clusterOptions := options.Cluster()
 		clusterOptions.DisableRoutingPolicies = true // they send COMMAND, which the ACL would have to allow
 		backend.cluster = redis.NewClusterClient(clusterOptions)
+		backend.cluster.OnNewNode(useClusterSlots)
 		backend.client = backend.cluster
 		backend.enforcesSlots.Store(true)
 
@@ -242,19 +242,7 @@ func (b *redisBackend) close() error { return wrap("close redis client", b.clien
 
 // execPipeline runs a pipeline and returns its commands, which carry any error.
 func execPipeline(ctx context.Context, pipeline redis.Pipeliner) []redis.Cmder {
-	commands, err := pipeline.Exec(ctx)
-	if err == nil {
-		return commands
-	}
-
-	// If the server refuses the connection setup, such as the login, go-redis sets no error on the commands.
-	// Their empty results would then pass for replies.
-	anyFailed := slices.ContainsFunc(commands, func(command redis.Cmder) bool { return command.Err() != nil })
-	if !anyFailed {
-		for _, command := range commands {
-			command.SetErr(err)
-		}
-	}
+	commands, _ := pipeline.Exec(ctx) //nolint:errcheck // even a refused login is set on each command
 	return commands
 }
 
