@@ -199,14 +199,14 @@ func watchSocket(socket net.Conn, address string, purpose Purpose, timeout time.
 	return watched
 }
 
-// wrapForPurpose adds the layer right below the AMQP library: batched writes for the service's messages, and edited
-// frames for a connection that may receive deliveries.
+// wrapForPurpose adds the layers right below the AMQP library. They edit the frames that a connection publishes or
+// receives, and batch the writes of the service's messages.
 func wrapForPurpose(conn net.Conn, purpose Purpose, pooled *wire.Consumers) net.Conn {
 	switch purpose {
 	case ForPublishing:
-		return conn // dead letters and retries need neither layer
+		return wire.NewPriorityConn(conn)
 	case ForService:
-		return wire.NewBatchConn(conn)
+		return wire.NewPriorityConn(wire.NewBatchConn(conn))
 	case ForKeepAlive:
 		return wire.NewFrameConn(conn, bodies.Discarding(), pooled)
 	default:

@@ -58,9 +58,11 @@ func (c *Consumer) StartsSingly() bool {
 func (c *Consumer) Prefetch() (current, next int) { return c.prefetch, c.window.prefetch() }
 
 // AttachBody gives a delivery its real body, because a large body bypasses the AMQP library. It must be called for each
-// delivery before the body is used. It returns the size of the message, which for a large one includes the headers, and
-// whether the body fitted into memory.
+// delivery before its body or priority is used. It returns the size of the message, which for a large one includes the
+// headers, and whether the body fitted into memory.
 func (c *Consumer) AttachBody(d *Delivery) (size int64, fit Fit) {
+	notePriority(d)
+
 	window := c.window
 	d.Body, size = window.allocator.Redeem(d.Body)
 

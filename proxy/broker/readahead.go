@@ -94,6 +94,8 @@ func (s *Source) bufferDeliveries(arriving <-chan Delivery, batch *readAheadBatc
 
 	missing := cap(batch.deliveries)
 	for delivery := range arriving {
+		notePriority(&delivery)
+
 		open := s.backlog.Add(Footprint(&delivery))
 		if open {
 			batch.deliveries <- &delivery

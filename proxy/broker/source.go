@@ -86,6 +86,7 @@ func (s *Source) Take() (d *Delivery, ok bool, err error) {
 	}
 
 	s.acks.afterCall() // a get makes the channel pass on the acks that it held back
+	notePriority(&taken)
 	return &taken, ok, nil
 }
 

@@ -52,7 +52,7 @@ func SetByBroker(name string) bool {
 func Copy(d *broker.Delivery, prefix string) broker.Publishing {
 	msg := baseCopy(d, prefix)
 	msg.DeliveryMode = Persistent
-	msg.Priority = d.Priority
+	broker.SetPriority(&msg, broker.PriorityOf(d))
 
 	msg.Headers[prefix+"exchange"] = d.Exchange
 	msg.Headers[prefix+"routing-key"] = d.RoutingKey
@@ -91,8 +91,8 @@ func baseCopy(d *broker.Delivery, prefix string) broker.Publishing {
 // the property where it would delay other messages.
 func DelayedCopy(d *broker.Delivery, firstSeen time.Time) broker.Publishing {
 	msg := restorableCopy(d, firstSeen)
-	if msg.Priority != 0 {
-		msg.Headers[priorityHeader] = int64(msg.Priority)
+	if priority := broker.PriorityOf(d); priority != nil {
+		msg.Headers[priorityHeader] = int64(*priority)
 	}
 	return msg
 }
@@ -121,7 +121,7 @@ func RestoreDelayed(d *broker.Delivery) (firstSeen time.Time, ok bool) {
 
 	// Copies made by the first release have the priority only as a property.
 	if priority, found := d.Headers[priorityHeader].(int64); found {
-		d.Priority = clampToUint8(priority)
+		broker.RestorePriority(d, new(clampToUint8(priority)))
 		delete(d.Headers, priorityHeader)
 	}
 

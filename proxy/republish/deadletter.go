@@ -117,7 +117,7 @@ func (l *DeadLetter) restoreOriginal(death broker.Table) *broker.Delivery {
 	}
 
 	if priority, ok := l.Headers[HeaderPrefix+"priority"].(uint8); ok {
-		original.Priority = priority
+		broker.RestorePriority(&original, &priority)
 	}
 	if user := l.ownHeader("user-id"); user != "" {
 		original.UserId = user

@@ -50,17 +50,20 @@ func (l DeadLetter) Imported() broker.Publishing {
 	withoutPriority.Priority = 0 // keeps Moved from adding a header for it
 
 	msg := DeadLetter{Delivery: &withoutPriority}.Moved()
-	msg.Priority = l.Priority
+	broker.SetPriority(&msg, broker.PriorityOf(l.Delivery))
 	return msg
 }
 
 // Moved returns a copy of the dead letter, for publishing to the tail of the queue that it is in. The user-id and
-// routing headers are stashed as in Copy. The priority is stashed too, because it would put the copy ahead of others
+// routing headers are stashed as in Copy. A priority above 0 is stashed too, because it would put the copy ahead of others
 // (https://www.rabbitmq.com/docs/priority).
 func (l DeadLetter) Moved() broker.Publishing {
 	msg := baseCopy(l.Delivery, HeaderPrefix)
 	msg.DeliveryMode = l.DeliveryMode
 	msg.Expiration = l.Expiration
+	if l.Priority == 0 {
+		broker.SetPriority(&msg, broker.PriorityOf(l.Delivery))
+	}
 
 	const addedHeaders = 2 // user-id and priority
 	if !staysDecodable(len(msg.Headers) + addedHeaders) {

@@ -27,6 +27,8 @@ const (
 	flagContentType     = 1 << 15
 	flagContentEncoding = 1 << 14
 	flagHeaders         = 1 << 13
+	flagDeliveryMode    = 1 << 12
+	flagPriority        = 1 << 11
 	flagMessageID       = 1 << 7
 	flagMoreFlags       = 1
 )

@@ -44,8 +44,8 @@ const (
 // basicDeliver is the class and method of basic.deliver. The consumer tag follows them.
 const basicDeliver = "\x00\x3c\x00\x3c"
 
-// FrameConn edits frames before the AMQP library reads them: see fieldtype.go, largebody.go and undecodable.go. Only
-// one goroutine may read.
+// FrameConn edits frames before the AMQP library reads them: see fieldtype.go, priority.go, largebody.go and
+// undecodable.go. Only one goroutine may read.
 type FrameConn struct {
 	net.Conn
 
@@ -131,8 +131,8 @@ func (c *FrameConn) nextFrame() error {
 	return nil
 }
 
-// editContentHeader buffers a whole content header and translates its field types. It replaces the frame if the
-// library could not decode it, or if the message is large.
+// editContentHeader buffers a whole content header and translates its priority and field types. It replaces the frame
+// if the library could not decode it, or if the message is large.
 func (c *FrameConn) editContentHeader(channel uint16, payloadSize int) error {
 	frameSize := frameSizeOf(payloadSize)
 	if err := c.fill(frameSize); err != nil {
@@ -140,6 +140,8 @@ func (c *FrameConn) editContentHeader(channel uint16, payloadSize int) error {
 	}
 
 	payload := c.peekPayload(payloadSize)
+	markZeroPriority(payload)
+
 	headersSize, decodable := translateProperties(payload)
 	// The library closes the connection at an undecodable header. Prevent that where other queues may share it.
 	if !decodable && c.pooled != nil {

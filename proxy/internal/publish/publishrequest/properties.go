@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rabbitonce/forward"
+	"rabbitonce/proxy/broker"
 )
 
 // maxExpiration is ten years in milliseconds. RabbitMQ closes the channel of a message with more.
@@ -53,7 +54,7 @@ func (r *request) setProperty(name, text string) (err error) {
 		r.message.ReplyTo = text
 		err = checkReplyTo(text)
 	case "rabbitmq-priority":
-		r.message.Priority, err = parsePriority(text)
+		err = r.setPriority(text)
 	case "rabbitmq-timestamp":
 		r.message.Timestamp, err = parseTimestamp(text, r.copiesDelivery)
 	case "rabbitmq-expiration":
@@ -144,12 +145,14 @@ func checkReplyTo(queue string) error {
 	return nil
 }
 
-func parsePriority(text string) (uint8, error) {
+func (r *request) setPriority(text string) error {
 	n, err := strconv.ParseUint(text, 10, 8)
 	if err != nil {
-		return 0, errors.New("must be a number from 0 to 255")
+		return errors.New("must be a number from 0 to 255")
 	}
-	return uint8(n), nil
+
+	broker.SetPriority(&r.message.Publishing, new(uint8(n)))
+	return nil
 }
 
 // parseTimestamp parses Unix seconds or RFC 3339. A time before 1970 is accepted only if the service copied it from a

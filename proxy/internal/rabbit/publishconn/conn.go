@@ -119,5 +119,5 @@ func (c Channel) Send(exchange, key string, message broker.Publishing) (Confirm,
 	)
 
 	// NotifyPublish would report confirms in order, so one slow queue would delay all others.
-	return c.PublishWithDeferredConfirm(exchange, key, mandatory, immediate, message)
+	return c.PublishWithDeferredConfirm(exchange, key, mandatory, immediate, broker.ForLibrary(message))
 }

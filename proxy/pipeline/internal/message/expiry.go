@@ -59,6 +59,7 @@ func (m *Message) Detached() *Message {
 	detached := *m
 	detached.Delivery = new(*m.Delivery)
 	detached.Acknowledger = nil // would keep the connection in memory
+	broker.RestorePriority(detached.Delivery, broker.PriorityOf(m.Delivery))
 	detached.Session = nil
 	detached.Position = Anywhere
 	detached.Span = nil

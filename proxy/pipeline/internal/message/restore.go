@@ -62,9 +62,14 @@ func (m *Message) WaitingCopy() broker.Publishing {
 	switch {
 	case m.Job.Following:
 		msg.Headers[republish.JobHeader] = int64(m.Job.Attempt)
-		msg.Priority = 0 // otherwise high priorities would keep other jobs' messages at the back of the work queue
 	case m.Job.PassedOn:
 		msg.Headers[republish.JobHeader] = int64(notStarted)
+	}
+
+	// Messages circle through the work queue, so those that rank higher would keep the others at its back. The priority
+	// is restored on arrival.
+	if m.Job.Following || m.Job.PassedOn {
+		broker.SetPriority(&msg, nil)
 	}
 
 	return msg

@@ -44,7 +44,7 @@ type properties struct {
 	UserID          text   `json:"user_id,omitempty"`
 	AppID           text   `json:"app_id,omitempty"`
 	DeliveryMode    uint8  `json:"delivery_mode,omitempty"`
-	Priority        uint8  `json:"priority,omitempty"`
+	Priority        *uint8 `json:"priority,omitempty"`
 	Timestamp       *int64 `json:"timestamp,omitempty"` // Unix seconds
 }
 
@@ -68,7 +68,7 @@ func newLine(dead republish.DeadLetter) line {
 			UserID:          text(dead.UserId),
 			AppID:           text(dead.AppId),
 			DeliveryMode:    dead.DeliveryMode,
-			Priority:        dead.Priority,
+			Priority:        broker.PriorityOf(dead.Delivery),
 		},
 	}
 
@@ -132,10 +132,10 @@ func (p properties) newDelivery(headers broker.Table, body []byte) *broker.Deliv
 		UserId:          string(p.UserID),
 		AppId:           string(p.AppID),
 		DeliveryMode:    p.DeliveryMode,
-		Priority:        p.Priority,
 		Headers:         headers,
 		Body:            body,
 	}
+	broker.RestorePriority(delivery, p.Priority)
 	if p.Timestamp != nil {
 		delivery.Timestamp = time.Unix(*p.Timestamp, 0)
 	}

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/republish"
 )
 
@@ -52,7 +53,7 @@ func Properties(dead republish.DeadLetter) []Field {
 	if firstKey := EventOf(dead).RoutingKey; firstKey != original.RoutingKey {
 		fields = append(fields, Field{"first_routing_key", firstKey})
 	}
-	if original.Priority != 0 {
+	if broker.PriorityOf(original) != nil {
 		fields = append(fields, Field{"priority", strconv.Itoa(int(original.Priority))})
 	}
 	if !original.Timestamp.IsZero() {

@@ -94,14 +94,14 @@ func (p *Pass) copyOf(dead republish.DeadLetter) broker.Publishing {
 		toStash.UserId = ""
 	}
 
-	var priority uint8
 	if !p.stashesPriority {
-		priority = dead.Priority
 		toStash.Priority = 0
 	}
 
 	message := republish.DeadLetter{Delivery: &toStash}.Moved()
 	message.UserId = user
-	message.Priority = priority
+	if !p.stashesPriority {
+		broker.SetPriority(&message, broker.PriorityOf(dead.Delivery))
+	}
 	return message
 }
