@@ -16,20 +16,44 @@ const (
 var jsonStart = regexp.MustCompile(`^\s*[{\[]\s*[{"]`)
 
 // ShortenStrings tries to bring a JSON body within size bytes, by removing the middle of its long strings. Other bodies
-// stay as they are.
+// stay as they are. So does a first long string that ends within size bytes, which is likely a handler's message.
 func ShortenStrings(body []byte, size int) []byte {
 	if len(body) <= size || !jsonStart.Match(body) {
 		return body
 	}
 
-	var short []byte
+	whole := endOfMessage(body[:size])
+
+	short := slices.Clone(body[:whole])
 	for _, kept := range []int{400, 200, 100} { // bytes at each end; no more is removed than needed
-		short = appendShortened(short[:0], body, kept)
+		short = appendShortened(short[:whole], body[whole:], kept)
 		if len(short) <= size {
 			break
 		}
 	}
 	return short
+}
+
+// endOfMessage returns the position after the first long string, or 0 if that is a traceback or breaks off.
+func endOfMessage(body []byte) int {
+	for position := 0; ; {
+		start, end, found := firstString(body[position:])
+		if !found {
+			return 0
+		}
+
+		quoted := body[position+start : position+end]
+		position += end
+
+		switch {
+		case len(quoted) <= longString:
+			continue
+		case bytes.Contains(quoted, []byte("Traceback")):
+			return 0
+		default:
+			return position
+		}
+	}
 }
 
 // appendShortened appends body to short, with each complete string as withoutMiddle leaves it.
