@@ -152,12 +152,12 @@ func (t *target) parseHTTP(raw, queue string) error {
 
 	path, unknownInPath := parseTemplate(parts.path, queue, url.PathEscape)
 	if len(unknownInPath) > 0 {
-		return fmt.Errorf("%w; found {%s}", errPlaceholder, unknownInPath[0])
+		return fmt.Errorf("%w; found {%s}", errURLPlaceholder, unknownInPath[0])
 	}
 
 	query, unknownInQuery := parseTemplate(parts.query, queue, url.QueryEscape)
 	if len(unknownInQuery) > 0 { // not shown, because a query may contain secrets
-		return errPlaceholder
+		return errURLPlaceholder
 	}
 
 	sampleURL, err := parseSampleURL(parts.origin + path.sample() + query.sample())

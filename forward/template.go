@@ -27,6 +27,9 @@ var (
 
 	errPlaceholder = errors.New("has a placeholder that does not exist: use {queue}, {id}, {routing-key}, {type}, " +
 		"{message-id}, {correlation-id}, {header:NAME}, {json:/POINTER}, {mark} or {hash}")
+	// In a URL, braces may belong to the application's own syntax.
+	errURLPlaceholder = fmt.Errorf("%w, and write literal braces as %%7B and %%7D", errPlaceholder)
+
 	errNoURL = errors.New("cannot build the URL for this message")
 )
 

@@ -76,6 +76,22 @@ func TestEveryPlaceIsAPlaceholder(t *testing.T) {
 	}
 }
 
+func TestAnUnknownPlaceholderInAURLLeadsToLiteralBraces(t *testing.T) {
+	for _, uri := range []string{"/search/CF.{Reference}/{id}", "/search?query=CF.{Reference}={id}"} {
+		_, err := newTarget("FORWARD_LOOKUP_URL", "http://app"+uri, "q")
+		if !errors.Is(err, errPlaceholder) || !strings.Contains(err.Error(), "%7B and %7D") {
+			t.Errorf("%s: %v", uri, err)
+		}
+
+		escaped := strings.Replace(uri, "{Reference}", "%7BReference%7D", 1)
+		target, err := newTarget("FORWARD_LOOKUP_URL", "http://app"+escaped, "q")
+		must(t, err)
+		got, err := target.urlFor(&Request{IdempotencyKey: "7"})
+		must(t, err)
+		wantEqual(t, "URL", strings.Replace(escaped, "{id}", "7", 1), got.RequestURI())
+	}
+}
+
 // FuzzURLFor: whatever a message holds stays one segment and one value.
 func FuzzURLFor(f *testing.F) {
 	for _, text := range []string{"orders", "..", ".", "", "a/b", "a?b=c&d", "%2e%2e", "é", "{id}", "\r\nHost: x", "#"} {
