@@ -39,7 +39,7 @@ func checkDryRequest(
 	}
 
 	verdict, result := sendDryRequest(ctx, subject, client, queue, request)
-	return blameTimeout(ctx, subject, []finding{allowForInvalidSample(verdict, result)})
+	return blameTimeout(ctx, subject, []finding{allowForInvalidSample(verdict, result, client, &queue.Forward)})
 }
 
 func noTimeToSend(subject findingSubject) finding {
@@ -230,6 +230,8 @@ func dryRemedy(target string, result forward.Result, generalAdvice string) strin
 		return hint.Setup{Target: target}.For(result)
 	case failedItself && result.Outcome == forward.Unknown:
 		return orRateLimit("read in the service's log why it fails", result.Status)
+	case result.Status == http.StatusInternalServerError && result.Outcome == forward.Fail:
+		return "read in the service's log why it fails. If that shows nothing, " + generalAdvice
 	case result.Status == http.StatusBadRequest:
 		return generalAdvice + ". If the answer asks for a header, add it to FORWARD_HEADERS. " + forward.HostHint
 	case result.Status == http.StatusUnprocessableEntity:

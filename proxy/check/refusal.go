@@ -9,14 +9,21 @@ import (
 	"rabbitonce/forward"
 )
 
-const invalidOnPurpose = "change nothing if the sample is invalid on purpose. Otherwise"
+const invalidOnPurpose = "change nothing if the sample is invalid on purpose"
 
-// allowForInvalidSample extends the remedy for an answer that may be the refusal which the user wants to see. A remedy that
+// allowForInvalidSample ends the remedy for an answer that may be the refusal which the user wants to see. A remedy that
 // proposes the setting for such refusals stays as it is.
-func allowForInvalidSample(verdict finding, result forward.Result) finding {
+func allowForInvalidSample(verdict finding, result forward.Result, client *forward.Client, cfg *forward.Config) finding {
 	proposesSetting := strings.Contains(verdict.Remedy, "set FORWARD_STATUS_REJECT=")
-	if verdict.Level == levelFail && mayBeRefusal(result) && !proposesSetting {
-		verdict.Remedy = invalidOnPurpose + ": " + verdict.Remedy
+
+	switch {
+	case verdict.Level != levelFail, proposesSetting:
+	case result.Status == http.StatusForbidden && result.Outcome == forward.Fail:
+		proposal := fmt.Sprintf("But if a valid sample passes, 403 is how the service refuses this one: set FORWARD_STATUS_REJECT=%s, "+
+			"so that such a message becomes a dead letter at once", rejectListWith(result.Status, client, cfg))
+		verdict.Remedy += ". " + withoutOverlap(proposal, result.Status, client, cfg)
+	case mayBeRefusal(result):
+		verdict.Remedy += ". But " + invalidOnPurpose
 	}
 	return verdict
 }
@@ -40,33 +47,29 @@ func (d drySearch) explainRefusal(verdict finding, result forward.Result) findin
 	if d.queue.Forward.IsDoubtfulRejection(result) {
 		message := fmt.Sprintf("the dry request was answered %d: a message would be searched for, sent once more, "+
 			"and then dead-lettered as rejected (%s)", result.Status, describeAnswer(result, d.client.Redact))
-		return d.subject.fail(message, invalidOnPurpose+" correct it, or FORWARD_BODY")
+		return d.subject.fail(message, "correct the sample, or FORWARD_BODY. But "+invalidOnPurpose)
 	}
 
-	if list := d.rejectListFor(result); list != "" {
-		verdict.Remedy = fmt.Sprintf("if this is how the service refuses an invalid message, set FORWARD_STATUS_REJECT=%s "+
-			"and leave the other lists as they are: such a message then becomes a dead letter after two requests, "+
-			"and can be corrected. If not: %s", list, verdict.Remedy)
+	list := d.rejectListFor(result)
+	if list == "" {
+		return allowForInvalidSample(verdict, result, d.client, &d.queue.Forward)
 	}
-	return allowForInvalidSample(verdict, result)
+
+	proposal := "this is how the service refuses an invalid message, set FORWARD_STATUS_REJECT=" + list +
+		" and leave the other lists as they are: such a message then becomes a dead letter after two requests, and can be corrected"
+	if result.Status == http.StatusOK {
+		verdict.Remedy = "if " + proposal + ". If not: " + verdict.Remedy
+	} else { // a crash is likelier
+		verdict.Remedy += ". If " + proposal
+	}
+	return verdict
 }
 
 // rejectListFor returns the FORWARD_STATUS_REJECT under which a result would be rejected unless its work is found, or ""
 // if there is none.
 func (d drySearch) rejectListFor(result forward.Result) string {
 	cfg := d.queue.Forward // a copy
-
-	var statuses []int
-	for status := http.StatusOK; status <= lastStatus; status++ {
-		isUsual := status == http.StatusBadRequest || status == http.StatusUnprocessableEntity
-		keepsDefault := isUsual && len(cfg.StatusReject) == 0 && !cfg.ListsStatus(status) // a list replaces its default
-		stays := cfg.ListsStatus(status) && (d.client.OutcomeOf(status) == forward.Reject || cfg.RejectsUnlessFound(status))
-
-		if status == result.Status || keepsDefault || stays {
-			statuses = append(statuses, status)
-		}
-	}
-	list := formatStatuses(statuses)
+	list := rejectListWith(result.Status, d.client, &cfg)
 
 	result.Outcome = forward.Unknown // with that list, FORWARD_FAIL_TEXT is no longer a plain failure
 	err := cfg.StatusReject.EnvDecode(list)
@@ -74,4 +77,19 @@ func (d drySearch) rejectListFor(result forward.Result) string {
 		return ""
 	}
 	return list
+}
+
+// rejectListWith returns the present FORWARD_STATUS_REJECT with one more status.
+func rejectListWith(added int, client *forward.Client, cfg *forward.Config) string {
+	var statuses []int
+	for status := http.StatusOK; status <= lastStatus; status++ {
+		isUsual := status == http.StatusBadRequest || status == http.StatusUnprocessableEntity
+		keepsDefault := isUsual && len(cfg.StatusReject) == 0 && !cfg.ListsStatus(status) // a list replaces its default
+		stays := cfg.ListsStatus(status) && (client.OutcomeOf(status) == forward.Reject || cfg.RejectsUnlessFound(status))
+
+		if status == added || keepsDefault || stays {
+			statuses = append(statuses, status)
+		}
+	}
+	return formatStatuses(statuses)
 }

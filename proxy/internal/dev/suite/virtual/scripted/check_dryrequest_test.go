@@ -2,6 +2,7 @@ package scripted
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -60,6 +61,66 @@ func TestCheckExplainsARefusedOrUnansweredSample(t *testing.T) {
 
 			must.Contain(t, report, tc.says)
 			must.Omit(t, report, tc.omits)
+		})
+	}
+}
+
+func TestCheckNamesTheLikelyCauseBeforeAnInvalidSample(t *testing.T) {
+	for status, cause := range map[int]string{
+		http.StatusNotFound:             "check the path of FORWARD_URL",
+		http.StatusInternalServerError:  "read in the service's log",
+		http.StatusUnsupportedMediaType: "does not accept this content type",
+		http.StatusForbidden:            "requires credentials",
+	} {
+		world.RunCase(t, http.StatusText(status), world.Options{}, func(t *testing.T, w *world.World) {
+			w.Handle(world.Always(world.Reply{Status: status}))
+
+			report := w.Command("check", "--dry-request", "{}").Stdout
+
+			before, after, _ := strings.Cut(report, cause)
+			must.Omit(t, before, "sample")
+			must.Contain(t, after, "sample")
+		})
+	}
+
+	runSearch(t, "a crash, with a search", func(w *world.World, _ *searchApp) {
+		w.Handle(world.Always(world.Reply{Status: http.StatusInternalServerError}))
+
+		report := w.StartCommand(world.Call{Args: []string{"check", "--dry-request", "{}"}, Environ: atDefaultTimes}).Wait().Stdout
+
+		_, after, _ := strings.Cut(report, "read in the service's log")
+		w.WantText("what follows the cause in "+report, after, "set FORWARD_STATUS_REJECT=400,422,500")
+	})
+}
+
+func TestCheckLeadsToAPromptDeadLetterForARefusalWith403(t *testing.T) {
+	for name, c := range map[string]struct {
+		before []string
+		advice []string
+		after  []string
+	}{
+		"by default": {
+			advice: []string{"FORWARD_STATUS_REJECT=400,403,422,"},
+			after:  []string{"FORWARD_STATUS_REJECT=400,403,422"},
+		},
+		"with own lists": {
+			before: []string{"FORWARD_STATUS_REJECT=410", "FORWARD_STATUS_FAIL=403,500"},
+			advice: []string{"FORWARD_STATUS_REJECT=403,410,", "take it out of FORWARD_STATUS_FAIL"},
+			after:  []string{"FORWARD_STATUS_REJECT=403,410", "FORWARD_STATUS_FAIL=500"},
+		},
+	} {
+		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
+			w.Handle(world.Always(world.Reply{Status: http.StatusForbidden, Body: "unknown team"}))
+
+			must.Contain(t, runWithInput(w, "check --dry-request {}", "", 1, c.before...), c.advice...)
+
+			again := runWithInput(w, "check --dry-request {}", "", 1, c.after...)
+			must.Contain(t, again, "dead-lettered at once", "invalid on purpose")
+			must.Omit(t, again, "FORWARD_STATUS_REJECT")
+
+			w.Start("first", c.after...)
+			publishThenWait(w, 10*time.Second, "bad")
+			w.WantFinished("bad rejected")
 		})
 	}
 }
