@@ -110,11 +110,7 @@ func checkQueues(ctx context.Context, cfg *config.Config, client *broker.Broker)
 	}
 	checks = append(checks, func() []finding { return checkBindings(ctx, cfg, conn) })
 
-	findings := inParallel(checks)
-	// A timeout closes the connection, so the checks' own errors do not name the real cause.
-	if ctx.Err() != nil {
-		findings = append(findings, subject.failWith(context.Cause(ctx)))
-	}
+	findings := reportCutOff(ctx, subject, inParallel(checks))
 	findings = append(findings, policiesFinding)
 	return append(findings, membersFindings...)
 }

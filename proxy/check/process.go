@@ -19,30 +19,53 @@ import (
 	"rabbitonce/proxy/status"
 )
 
+const processSubject = findingSubject("process")
+
 // checkProcess reports what only a running process knows, such as a pause or messages that the service rejects.
 func checkProcess(ctx context.Context, process adminclient.Process, cfg *config.Config) (findings []finding) {
-	const timeout = 2 * time.Second // short, because the process need not be running
+	timeout := timeForOneQueue(ctx)
 
-	for checked, queue := range cfg.QueueNames {
-		call, cancel := context.WithTimeout(ctx, timeout)
-		state, err := fetchQueueState(call, process, queue)
-		cancel()
+	var notConsumed, tooSlow []string
+	for asked, queue := range cfg.QueueNames {
+		state, err := fetchQueueState(ctx, process, timeout, queue)
 
-		if errors.Is(err, syscall.ECONNREFUSED) {
-			return append(findings, findingSubject("process").info("not running yet, or on another host or ADMIN_ADDR"))
+		switch {
+		case err == nil:
+			findings = append(findings, judgeQueueState(queue, state)...)
+		case adminclient.IsNotFound(err):
+			notConsumed = append(notConsumed, queue)
+		case errors.Is(err, syscall.ECONNREFUSED):
+			return append(findings, processSubject.info("not running yet, or on another host or ADMIN_ADDR"))
+		case isTimedOut(ctx):
+			leftOut := len(tooSlow) + len(cfg.QueueNames) - asked
+			return append(findings, warnOfTimeout(ctx, processSubject, fmt.Sprintf("%d of %d queue(s) not checked", leftOut, len(cfg.QueueNames))))
+		case errors.Is(err, adminclient.ErrNotDone):
+			tooSlow = append(tooSlow, queue)
+		default: // such as a wrong token, which every queue would meet
+			return append(findings, processSubject.info("not checked: %v", err))
 		}
+	}
 
-		isRunning := checked > 0
-		if err != nil && isRunning && isTimedOut(ctx) {
-			leftOut := fmt.Sprintf("%d of %d queue(s) not checked", len(cfg.QueueNames)-checked, len(cfg.QueueNames))
-			return append(findings, warnOfTimeout(ctx, "process", leftOut))
-		}
-		if err != nil {
-			return append(findings, findingSubject("process").info("not checked: %v", err))
-		}
-		findings = append(findings, judgeQueueState(queue, state)...)
+	if len(notConsumed) > 0 { // as before a rollout that adds them
+		findings = append(findings, processSubject.info("the running process does not consume %s", strings.Join(notConsumed, ", ")))
+	}
+	if len(tooSlow) > 0 {
+		message := fmt.Sprintf("%d of %d queue(s) not checked: no answer within %v for %s",
+			len(tooSlow), len(cfg.QueueNames), timeout, strings.Join(tooSlow, ", "))
+		findings = append(findings, processSubject.warn(message, longerTimeoutRemedy))
 	}
 	return findings
+}
+
+// timeForOneQueue returns a share of the time of ctx, so that one slow answer leaves time for the other queues.
+func timeForOneQueue(ctx context.Context) time.Duration {
+	const (
+		shortest = 2 * time.Second
+		shares   = 5
+	)
+
+	deadline, _ := ctx.Deadline()
+	return max(shortest, (time.Until(deadline) / shares).Round(time.Second))
 }
 
 // judgeQueueState turns what the running process reports about a queue into findings.
@@ -142,8 +165,10 @@ func hasNoConsumer(conn *broker.Connection, queue string) bool {
 
 // processConsumesAny reports whether a running process says that it consumes at least one of queues.
 func processConsumesAny(ctx context.Context, process adminclient.Process, queues ...string) bool {
+	const noTimeout = 0 // ctx has a deadline
+
 	for _, queue := range queues {
-		state, err := fetchQueueState(ctx, process, queue)
+		state, err := fetchQueueState(ctx, process, noTimeout, queue)
 		if err == nil && state.Consuming {
 			return true
 		}
@@ -153,9 +178,8 @@ func processConsumesAny(ctx context.Context, process adminclient.Process, queues
 
 // fetchQueueState asks the admin API of the running process for the state of a queue.
 func fetchQueueState(
-	ctx context.Context, process adminclient.Process, queue string,
+	ctx context.Context, process adminclient.Process, timeout time.Duration, queue string,
 ) (state admin.FailuresAnswer, err error) {
-	const noTimeout = 0 // ctx has a deadline
-	err = process.Call(ctx, noTimeout, http.MethodGet, admin.QueuePath(queue)+"/messages", nil, &state)
+	err = process.Call(ctx, timeout, http.MethodGet, admin.QueuePath(queue)+"/messages", nil, &state)
 	return state, err
 }

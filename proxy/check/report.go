@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/base/remedy"
@@ -80,6 +81,8 @@ type finding struct {
 
 	timing *dryTiming // set in the verdict on a dry request that has succeeded
 
+	madeAt time.Time // set if the finding can quote an error, for reportCutOff
+
 	// For dropRepeats:
 	headline       string // Message without the error that it quotes
 	ifOthersOn     string // the finding matters only if this queue has consumers other than the replicas
@@ -142,6 +145,7 @@ func (s findingSubject) failWith(err error) finding {
 func (s findingSubject) newMarkedFinding(severity level, message remedy.Text) finding {
 	found := s.newFinding(severity, message.String(), noRemedy)
 	found.markedMessage = message
+	found.madeAt = time.Now()
 	return found
 }
 

@@ -32,7 +32,7 @@ func checkTargets(ctx context.Context, targets config.PublishTargets, client *br
 		subject := findingSubject("publish to " + target.String())
 		refusal, err := probeTarget(conn, target, blocked)
 		if err != nil {
-			return append(findings, subject.failWith(err))
+			return reportCutOff(ctx, setting, append(findings, subject.failWith(err)))
 		}
 
 		verdict := judgeTarget(subject, target, refusal)

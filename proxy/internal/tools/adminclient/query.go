@@ -67,7 +67,7 @@ func forCommandLine(err error) error {
 	).Replace(err.Error())
 
 	switch {
-	case errors.As(err, new(notFoundError)):
+	case IsNotFound(err):
 		return answer.NotFoundError{Text: text}
 	case errors.As(err, new(answer.UsageError)):
 		return answer.UsageError{Text: text}
@@ -79,3 +79,6 @@ func forCommandLine(err error) error {
 type notFoundError struct{ error }
 
 func (e notFoundError) Unwrap() error { return e.error }
+
+// IsNotFound reports whether the process has answered that it does not know a queue or an ID.
+func IsNotFound(err error) bool { return errors.As(err, new(notFoundError)) }

@@ -79,3 +79,37 @@ func TestCheckAsksTheProcessAboutEveryQueueWhileItHasTime(t *testing.T) {
 		must.Omit(t, complete.Stdout, "queue(s) not checked")
 	})
 }
+
+func TestCheckReportsItsTimeoutOnceForAllQueues(t *testing.T) {
+	options := hundredDistantQueues(75 * time.Millisecond)
+	options.NoQueue = true
+
+	world.Run(t, options, func(t *testing.T, w *world.World) {
+		for i := 1; i < 100; i++ {
+			w.Declare(fmt.Sprintf("q%d", i), nil)
+		}
+
+		cutOff := w.Command("check", "--timeout", "2s")
+		w.Want("the exit code", cutOff.Code, 1)
+		must.Contain(t, cutOff.Stdout, "FAIL  queue q0 ", "FAIL  queues ", "timed out after 2s", "a longer --timeout")
+		must.Omit(t, cutOff.Stdout, "check the network")
+		w.Want("the failures", strings.Count(cutOff.Stdout, "FAIL  "), 2)
+
+		complete := w.Command("check", "--timeout", "1m")
+		w.Want("the failures with more time", strings.Count(complete.Stdout, "FAIL  "), 1)
+	})
+}
+
+func TestCheckFindsAPauseBehindAQueueThatTheProcessLacks(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		w.Declare("next", nil)
+		r := w.Start("first")
+		time.Sleep(10 * time.Second)
+		w.Want("the exit code of pause", r.Command("pause", world.Queue).Code, 0)
+
+		report := runWithInput(w, "check", "", 0, "QUEUES=next,"+world.Queue)
+
+		must.Contain(t, report, "warn  process of "+world.Queue, "info  process ", "does not consume next")
+		must.Omit(t, report, "not checked:")
+	})
+}
