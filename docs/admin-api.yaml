@@ -423,7 +423,7 @@ components:
       required: [queue]
       properties:
         queue: {$ref: '#/components/schemas/QueueStatus'}
-        notes: {type: array, items: {type: string}, description: "after a pause: what it does not stop"}
+        notes: {type: array, items: {type: string}, description: "after a pause: what it does not stop; after release_brake: its effect"}
     QueueStatus:
       description: "One queue in this replica, with the settings in effect"
       type: object

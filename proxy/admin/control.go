@@ -59,13 +59,24 @@ func (a *api) resume(r *request) (any, error) {
 		return nil, err
 	}
 
+	var notes []string
 	if releaseBrake {
+		notes = append(notes, describeRelease(a.queueStatus(r).Brake))
 		r.queue.ReleaseBrake()
 	}
 	r.queue.Resume(status.PauseReasons()...)
 	r.queue.SkipBrakeWait()
 
-	return QueueAnswer{Queue: a.queueStatus(r)}, nil
+	return QueueAnswer{Queue: a.queueStatus(r), Notes: notes}, nil
+}
+
+// describeRelease says what release_brake does to a brake, which is nil if it holds nothing.
+func describeRelease(brake *status.Brake) string {
+	if brake == nil {
+		return "the brake was not holding any messages in this replica"
+	}
+	return "the brake is released in this replica: failures like the last one pass at full speed, " +
+		"until a message succeeds or for 15 minutes"
 }
 
 // queueStatus returns the request's queue as /status shows it. The queue's own status lacks the rates.

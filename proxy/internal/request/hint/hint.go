@@ -41,10 +41,27 @@ type Setup struct {
 	HasHealthPath bool
 	HasLogin      bool
 	HasWorked     bool // a message has succeeded with these settings
+
+	IsDoubtfulRejection func(forward.Result) bool // see forward.Config; may be nil
 }
 
-// For returns the hint for a request that was sent and failed. It goes by the error, or else by the status.
+// For returns the hint for a request that was sent and failed.
 func (s Setup) For(result forward.Result) string {
+	hint := s.forErrorOrStatus(result)
+
+	switch {
+	case s.IsDoubtfulRejection != nil && s.IsDoubtfulRejection(result):
+		return "the messages are probably invalid: FORWARD_STATUS_REJECT lists this answer, and the response shows why " +
+			"the service refuses them. If they are valid: " + hint
+	case s.HasWorked && result.Status == http.StatusForbidden && result.Outcome == forward.Fail:
+		return hint + ". If 403 is how the service refuses an invalid message, list it as a rejection and nowhere else, " +
+			"as in FORWARD_STATUS_REJECT=400,403,422"
+	default:
+		return hint
+	}
+}
+
+func (s Setup) forErrorOrStatus(result forward.Result) string {
 	if hint := forward.FastCGIHint(result.Err); hint != "" {
 		return hint
 	}
