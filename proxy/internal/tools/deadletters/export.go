@@ -15,7 +15,7 @@ func (q *Queue) Export(
 ) (Selection, Scan, error) {
 	var exported Selection
 	writer := archive.NewWriter(to)
-	scan, err := q.browse(ctx, selector, noLimit, onProgress, func(dead republish.DeadLetter) error {
+	scan, err := q.browseStored(ctx, selector, newTwinFinder(), noLimit, onProgress, func(dead republish.DeadLetter) error {
 		exported.add(dead)
 		return writer.Write(dead)
 	})

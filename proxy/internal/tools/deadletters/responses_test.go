@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
 	"rabbitonce/proxy/internal/tools/deadletters"
@@ -165,8 +167,45 @@ func TestTheDuplicateOfARejectedMessageHasACause(t *testing.T) {
 			time.Sleep(2 * time.Second)
 		}
 
-		listed := newOperator(t, w, "laptop").list()
-		must.Equal(t, "first cause", "no stock", listed[0].Cause)
-		must.Contain(t, listed[1].Cause, "duplicate of a rejected message")
+		o := newOperator(t, w, "laptop")
+		listed := o.list()
+		must.Equal(t, "causes", []string{"no stock", "no stock"}, []string{listed[0].Cause, listed[1].Cause})
+
+		overview, err := o.Groups(t.Context(), deadletters.Selector{}, nil)
+		must.Succeed(t, err)
+		must.Equal(t, "groups", 1, len(overview.Groups))
+		for _, option := range []string{"group=" + overview.Groups[0].Key, "status=422", "text=no stock"} {
+			must.Equal(t, option, 2, len(o.list(option)))
+		}
+		must.Equal(t, "the response shown", "no stock", o.show("name="+listed[1].Name.String()).Response)
+
+		var export strings.Builder
+		_, _, err = o.Export(t.Context(), deadletters.Selector{}, &export, nil)
+		must.Succeed(t, err)
+		must.Equal(t, "exported responses", 1, strings.Count(export.String(), "no stock"))
+
+		must.Equal(t, "discard", 0, w.Command("dead-letters", "discard", world.Queue, listed[0].Name.String(), "--yes", "--no-backup").Code)
+		must.Contain(t, o.list()[0].Cause, "duplicate of a rejected message")
+	})
+}
+
+func TestOnlyATwinSharesTheResponseOfADeadLetter(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		answered := amqp.Table{"x-rabbitonce-dead-id": "1", "x-rabbitonce-status": int64(422), "x-rabbitonce-response": "no stock"}
+		otherBody := stored(2, "a", "", amqp.Table{"x-rabbitonce-dead-id": "1"})
+		otherBody.Body = []byte("another body")
+
+		w.Declare(world.DeadLetterQueue, nil)
+		w.PublishTo(world.DeadLetterQueue,
+			stored(1, "a", "", answered),
+			otherBody,
+			stored(3, "a", "", amqp.Table{"x-rabbitonce-dead-id": "of another attempt"}),
+			stored(4, "a", "", amqp.Table{"x-rabbitonce-dead-id": "1"}))
+
+		var statuses []int
+		for _, listed := range newOperator(t, w, "laptop").list() {
+			statuses = append(statuses, listed.Status)
+		}
+		must.Equal(t, "statuses", []int{422, 0, 0, 422}, statuses)
 	})
 }
