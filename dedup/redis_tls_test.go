@@ -78,10 +78,17 @@ func TestTLSFilesAreCheckedAtTheStart(t *testing.T) {
 	cert, key := a.issue(t, dir, "client")
 	empty := filepath.Join(dir, "empty")
 	must(t, os.WriteFile(empty, nil, 0o600))
+	marked := func(file string) string {
+		content, err := os.ReadFile(file)
+		must(t, err)
+		must(t, os.WriteFile(file+".bom", []byte("\ufeff"+strings.ReplaceAll(string(content), "\n", "\r\n")), 0o600))
+		return file + ".bom"
+	}
 	for name, test := range map[string]struct {
 		cfg  Config
 		want string // the problems' variables
 	}{
+		"saved on Windows":          {Config{RedisTLSCAFile: marked(a.file), RedisTLSCertFile: marked(cert), RedisTLSKeyFile: marked(key)}, ""},
 		"fine":                      {Config{RedisTLSCAFile: a.file, RedisTLSCertFile: cert, RedisTLSKeyFile: key}, ""},
 		"no such file":              {Config{RedisTLSCAFile: dir + "/none", RedisTLSCertFile: cert, RedisTLSKeyFile: key}, "REDIS_TLS_CA_FILE"},
 		"no certificate in it":      {Config{RedisTLSCAFile: empty}, "REDIS_TLS_CA_FILE"},

@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -91,7 +92,7 @@ func (f *TLSFiles) rootCAs() (*x509.CertPool, error) {
 		return nil, nil
 	}
 
-	pem, err := os.ReadFile(f.CA)
+	pem, err := readPEM(f.CA)
 	if err != nil {
 		return nil, fmt.Errorf("%s_CA_FILE: %w", f.Variables, err)
 	}
@@ -109,9 +110,31 @@ func (f *TLSFiles) certificates() ([]tls.Certificate, error) {
 		return nil, nil
 	}
 
-	pair, err := tls.LoadX509KeyPair(f.Cert, f.Key)
+	pair, err := loadKeyPair(f.Cert, f.Key)
 	if err != nil {
 		return nil, fmt.Errorf("%s_CERT_FILE, %[1]s_KEY_FILE: %w", f.Variables, err)
 	}
 	return []tls.Certificate{pair}, nil
+}
+
+func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := readPEM(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+
+	key, err := readPEM(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
+}
+
+// readPEM drops a byte order mark, behind which the PEM decoder would miss the first block.
+func readPEM(file string) ([]byte, error) {
+	content, err := os.ReadFile(file)
+	if bytes.HasPrefix(content, []byte("\xff\xfe")) || bytes.HasPrefix(content, []byte("\xfe\xff")) {
+		return nil, fmt.Errorf("%s is UTF-16: save it as UTF-8", file)
+	}
+	return bytes.TrimPrefix(content, []byte("\ufeff")), err
 }

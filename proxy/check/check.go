@@ -14,6 +14,7 @@ import (
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/tools/adminclient"
+	"rabbitonce/proxy/internal/tools/charset"
 	"rabbitonce/proxy/internal/tools/host"
 	"rabbitonce/proxy/table"
 )
@@ -35,18 +36,33 @@ type Options struct {
 
 	dryRequest bool // off by default, because no request is harmless to every service
 	dryBody    []byte
+	dryWarning string // about the file of dryBody
 
 	hasInvalidSetting bool // its default has taken its place, so a request could do other work than intended
 }
 
 // SetDryRequest makes the check POST body to each service. "@FILE" reads the body from a file.
-func (o *Options) SetDryRequest(body string) (err error) {
+func (o *Options) SetDryRequest(body string) error {
 	o.dryRequest = true
-	o.dryBody = []byte(body)
-	if file, ok := strings.CutPrefix(body, "@"); ok {
-		o.dryBody, err = os.ReadFile(file)
+
+	file, isFile := strings.CutPrefix(body, "@")
+	if !isFile {
+		o.dryBody = []byte(body)
+		o.dryWarning = ""
+		return nil
 	}
+
+	content, err := os.ReadFile(file)
+	o.dryBody, o.dryWarning = charset.Sample(file, content)
 	return err
+}
+
+// checkSample warns of a file for the dry request that is not in UTF-8.
+func (o *Options) checkSample() []finding {
+	if o.dryWarning == "" {
+		return nil
+	}
+	return []finding{findingSubject("sample").warn(o.dryWarning, noRemedy)}
 }
 
 // Run runs all checks and always returns a full report. The error is a UsageError if the configuration is invalid,
@@ -68,6 +84,7 @@ func Run(ctx context.Context, environ []string, version string, options Options)
 
 	checks := []checkFunc{
 		func() []finding { return checkConfig(cfg, blameEnvFile(problems, options.EnvFileErr)) },
+		options.checkSample,
 		func() []finding { return checkBroker(ctx, cfg) },
 		func() []finding { return checkStore(ctx, cfg, options.Rate) },
 		func() []finding { return checkReplicas(ctx, cfg) },

@@ -75,27 +75,33 @@ func (o *editOptions) run(ctx context.Context, c *deadLetterCall) error {
 		return err
 	}
 
-	refusal := detail.Edit.Refusal
-	if refusal == "" {
-		c.printReturnWarning(ctx)
-		for _, line := range editRuleLines(detail.Edit) {
-			c.printNote(line)
-		}
-	}
-
 	// With --file, the operator may be repeating an interrupted edit. So try even if the dead letter seems
 	// uneditable, and let Queue.Edit decide.
 	if o.file != "" {
 		return o.sendFile(ctx, c, detail)
 	}
 
-	if refusal != "" {
+	if refusal := detail.Edit.Refusal; refusal != "" {
 		return answer.RefusedError{Text: fmt.Sprintf("the dead letter %s cannot be edited: %s", detail.Name, refusal)}
 	}
+
+	c.announceEdit(ctx, detail.Edit)
 	if o.keepBody {
 		return o.send(ctx, c, detail, detail.Body.Content)
 	}
 	return o.editAndSend(ctx, c, detail)
+}
+
+// announceEdit prints what the operator should know before an edit that is not refused.
+func (c *deadLetterCall) announceEdit(ctx context.Context, rule deadletters.EditRule) {
+	if rule.Refusal != "" {
+		return
+	}
+
+	c.printReturnWarning(ctx)
+	for _, line := range editRuleLines(rule) {
+		c.printNote(line)
+	}
 }
 
 // sendFile sends the body that the option --file names.
@@ -105,8 +111,15 @@ func (o *editOptions) sendFile(ctx context.Context, c *deadLetterCall, detail de
 		return err
 	}
 
-	body := trimAddedLineBreak(content, detail.Body)
-	if len(body) < len(content) {
+	unmarked := trimAddedMark(content, detail.Body)
+	body := trimAddedLineBreak(unmarked, detail.Body)
+
+	detail.Edit = c.queue.EditRuleFor(detail, body)
+	c.announceEdit(ctx, detail.Edit)
+	if len(unmarked) < len(content) {
+		c.printNote("The file's byte order mark is left out, because the original has none.")
+	}
+	if len(body) < len(unmarked) {
 		c.printNote("The file's last line break is left out, because the original has none. To add one, write two.")
 	}
 
@@ -128,7 +141,8 @@ func (o *editOptions) editAndSend(ctx context.Context, c *deadLetterCall, detail
 		return errors.Join(editorErr, fmt.Errorf("nothing was sent: %w", err))
 	}
 
-	body := trimAddedLineBreak(content, detail.Body)
+	unmarked := trimAddedMark(content, detail.Body)
+	body := trimAddedLineBreak(unmarked, detail.Body)
 	changed := !bytes.Equal(body, detail.Body.Content)
 	switch {
 	case editorErr != nil:

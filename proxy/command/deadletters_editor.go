@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/tools/charset"
 	"rabbitonce/proxy/internal/tools/deadletters"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/internal/tools/terminal"
@@ -95,6 +96,14 @@ func runEditor(ctx context.Context, editor, path string) error {
 	default:
 		return nil
 	}
+}
+
+// trimAddedMark removes the byte order mark that editors put before a text, if the original has none.
+func trimAddedMark(edited []byte, original deadletters.Body) []byte {
+	if bytes.HasPrefix(original.Content, []byte(letter.ByteOrderMark)) {
+		return edited
+	}
+	return charset.WithoutMark(edited)
 }
 
 // trimAddedLineBreak removes the line break that editors add at the end of a text, if the original has none.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/tools/charset"
 	"rabbitonce/proxy/internal/tools/verify"
 )
 
@@ -45,6 +46,10 @@ Exit code 0 if it passed; 1 for a flaw; 2 if it could not start; 3 for an open q
 				if *cleanUp {
 					return cleanUpAfterVerify(ctx, c, options)
 				}
+
+				options.Setup = c.prepareSample("--setup", options.Setup)
+				options.Body = c.prepareSample("--body", options.Body)
+				options.FailingBody = c.prepareSample("--failing-body", options.FailingBody)
 				return runVerify(ctx, c, options)
 			}
 		},
@@ -107,6 +112,15 @@ func readFileInto(content *[]byte) func(string) error {
 		*content, err = os.ReadFile(path)
 		return err
 	}
+}
+
+// prepareSample returns the content of a flag's file without a byte order mark, and warns of another encoding than UTF-8.
+func (c *invocation) prepareSample(flag string, content []byte) []byte {
+	sample, warning := charset.Sample("the file of "+flag, content)
+	if warning != "" {
+		c.printNote("warning: " + warning)
+	}
+	return sample
 }
 
 func runVerify(ctx context.Context, c *invocation, options verify.Options) error {

@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"rabbitonce/proxy/internal/dev/kit/must"
@@ -19,4 +20,23 @@ func TestVerifyNeverReadsSystemdsSettings(t *testing.T) {
 		must.Succeed(t, call.addSettingsFromFile(command, packaged))
 		must.Equal(t, "settings of "+command, want, call.environ)
 	}
+}
+
+func TestVerifyReadsFilesThatWindowsHasSaved(t *testing.T) {
+	errorsOf := func(databaseURL, body string) string {
+		dir := t.TempDir()
+		args := []string{"verify", "--url", "http://shop.invalid/", "--work", "orders", "--disposable", "shop"}
+		args = append(args, "--body", writeFile(t, filepath.Join(dir, "body"), body))
+		environ := []string{"VERIFY_DATABASE_URL_FILE=" + writeFile(t, filepath.Join(dir, "url"), databaseURL)}
+
+		var stderr strings.Builder
+		must.Equal(t, "the exit code", 2, Execute(t.Context(), "test", args, environ, io.Discard, &stderr))
+		return stderr.String()
+	}
+
+	const invalidOption = "postgres://app@db.invalid/shop?sslmode=nonsense\r\n" // fails before any connection
+	must.Contain(t, errorsOf("\ufeff"+invalidOption, "{}"), "sslmode is invalid")
+	must.Contain(t, errorsOf("\xff\xfep\x00", "{}"), "VERIFY_DATABASE_URL_FILE", "is UTF-16")
+	must.Contain(t, errorsOf(invalidOption, "\xff\xfe{\x00}\x00"), "--body is UTF-16")
+	must.Contain(t, errorsOf(invalidOption, "J\xfcrgen"), "--body is not UTF-8")
 }

@@ -1,4 +1,5 @@
-// Package charset finds the character set that a message declares for its body.
+// Package charset finds the character set that a message declares for its body, and recognizes what editors do to
+// the encoding of a file.
 package charset
 
 import (

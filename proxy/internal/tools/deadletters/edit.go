@@ -113,7 +113,8 @@ func (r *editRun) decide(ctx context.Context, dead republish.DeadLetter) (reader
 	}
 
 	stored := r.records.lookUp(ctx, dead)
-	corrected, err := r.queue.newReplacement(dead, stored, r.correction.bodyFor(dead))
+	body := r.correction.bodyFor(dead)
+	corrected, err := r.queue.newReplacement(dead, stored, body)
 	r.inputErr = err
 	if r.inputErr != nil {
 		return reader.Keep(), nil
@@ -133,6 +134,10 @@ func (r *editRun) decide(ctx context.Context, dead republish.DeadLetter) (reader
 	r.inputErr = r.saveOriginal(dead)
 	if r.inputErr != nil {
 		return reader.Keep(), nil
+	}
+
+	if other := changedEncoding(corrected.message, letter.BodyOf(dead).Content, body); other != "" {
+		r.notes = append(r.notes, "The new body is "+other+". If the service expects UTF-8, check what it has saved.")
 	}
 
 	idOf := republish.Identifier(r.queue.settings.Dedup)

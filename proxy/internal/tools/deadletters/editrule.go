@@ -1,10 +1,13 @@
 package deadletters
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
@@ -17,6 +20,8 @@ const (
 		"check in the service first"
 	hashedIDCaution = "its ID is a hash of the content and changes with the body, " +
 		"so a duplicate of the original would be processed too"
+	mayRepeatCaution = "if you repeat the body that has succeeded, the message keeps its ID, and is skipped as a duplicate"
+	repeatCaution    = "this body has succeeded under the message's ID, so the message is skipped as a duplicate"
 )
 
 // EditRule tells the operator in advance what Edit would do with a dead letter.
@@ -39,7 +44,11 @@ func (q *Queue) editRule(dead republish.DeadLetter, stored recordLookup) EditRul
 		return EditRule{Refusal: answer.ErrText(err)}
 	}
 	if needsNewID(dead, stored) {
-		return q.newIDRule(dead, stored)
+		rule := q.newIDRule(dead, stored, letter.Original(dead))
+		if dead.ID != "" && !letter.WasConflict(dead) { // another body has succeeded since, perhaps a twin's correction
+			rule.Caution = cmp.Or(rule.Caution, mayRepeatCaution)
+		}
+		return rule
 	}
 
 	if wasSearchedInVain(dead, stored) {
@@ -60,18 +69,36 @@ func (q *Queue) editRule(dead republish.DeadLetter, stored recordLookup) EditRul
 	return EditRule{}
 }
 
+// EditRuleFor is like detail.Edit, but for a known new body, on which the ID can depend.
+func (q *Queue) EditRuleFor(detail Detail, body []byte) EditRule {
+	isUnchanged := bytes.Equal(body, detail.Body.Content)
+	if isUnchanged || detail.Edit.Refusal != "" || !needsNewID(detail.dead, detail.stored) {
+		return detail.Edit
+	}
+
+	message := *letter.Original(detail.dead)
+	if err := checkNewBody(&message, detail.Body, body); err != nil {
+		return EditRule{Refusal: answer.ErrText(err)}
+	}
+
+	message.Body = detail.Body.Pack(body)
+	if isRepeatedEdit(detail.dead, detail.stored, &message) {
+		return EditRule{Caution: repeatCaution}
+	}
+	return q.newIDRule(detail.dead, detail.stored, &message)
+}
+
 // newIDRule returns the EditRule for a dead letter that needs a new ID. To learn the place and the risks of that ID,
-// it builds a replacement with the unchanged body, which is not sent.
-func (q *Queue) newIDRule(dead republish.DeadLetter, stored recordLookup) EditRule {
-	trial, err := q.replacementWithNewID(dead, stored, letter.Original(dead))
+// it builds a replacement from message, which is not sent.
+func (q *Queue) newIDRule(dead republish.DeadLetter, stored recordLookup, message *broker.Delivery) EditRule {
+	trial, err := q.replacementWithNewID(dead, stored, message)
 	if err != nil { // no refusal, because the operator can still write an ID into the body
 		return EditRule{Caution: err.Error(), Risks: trial.risks}
 	}
 
-	rule := EditRule{
-		NewID: newID(dead),
-		Place: trial.place,
-		Risks: trial.risks,
+	rule := EditRule{Place: trial.place, Risks: trial.risks}
+	if trial.place != "" { // otherwise the operator has written an ID into the body
+		rule.NewID = newID(dead)
 	}
 	if q.mayHaveUnrecordedAttempts(dead) {
 		rule.Caution = noRecordCaution

@@ -13,6 +13,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/tools/charset"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
 )
 
@@ -24,6 +25,9 @@ func checkNewBody(message *broker.Delivery, oldBody Body, newBody []byte) error 
 		return answer.Usagef("nothing was sent, because the new body is empty")
 	}
 
+	if err := checkStillUTF8(message, oldBody, newBody); err != nil {
+		return err
+	}
 	if err := checkStillJSON(oldBody, newBody); err != nil {
 		return err
 	}
@@ -32,6 +36,36 @@ func checkNewBody(message *broker.Delivery, oldBody Body, newBody []byte) error 
 	}
 
 	return checkCharset(message, oldBody.Content, newBody)
+}
+
+// checkStillUTF8 returns a UsageError if an editor has saved a text in another encoding than the service expects.
+func checkStillUTF8(message *broker.Delivery, oldBody Body, newBody []byte) error {
+	other := changedEncoding(message, oldBody.Content, newBody)
+	if other == "" {
+		return nil
+	}
+
+	// Plain ASCII leaves open which encoding its publisher uses for other letters.
+	isUTF8 := oldBody.Format == letter.FormatJSON || isXML(message, oldBody.Content) ||
+		isMultibyteUTF8(oldBody.Content) || declaredCharset(message.ContentType, newBody) != ""
+	if other == charset.Legacy && !isUTF8 {
+		return nil
+	}
+
+	return answer.Usagef("nothing was sent: the body was UTF-8, and the new one is %s: save it as UTF-8", other)
+}
+
+// changedEncoding describes the encoding of a new body that replaces a text in UTF-8. It returns "" if that is UTF-8 too,
+// is binary, or is declared.
+func changedEncoding(message *broker.Delivery, oldBody, newBody []byte) string {
+	declared := declaredCharset(message.ContentType, newBody)
+	declaresOther := declared != "" && !utf8Name.MatchString(declared)
+
+	other := charset.Other(newBody)
+	if !charset.IsText(oldBody) || other == charset.Legacy && declaresOther {
+		return ""
+	}
+	return other
 }
 
 // checkStillJSON returns a UsageError if the old body is JSON and the new body is not.
@@ -66,8 +100,7 @@ func positionOf(err error, text []byte) string {
 
 // checkStillXML returns a UsageError if the old body is declared as XML and well-formed, and the new body is not.
 func checkStillXML(message *broker.Delivery, oldBody, newBody []byte) error {
-	declaredAsXML := strings.Contains(message.ContentType, "xml") || bytes.HasPrefix(oldBody, []byte("<?xml"))
-	if !declaredAsXML || checkXML(oldBody) != nil {
+	if !isXML(message, oldBody) || checkXML(oldBody) != nil {
 		return nil
 	}
 
@@ -76,6 +109,11 @@ func checkStillXML(message *broker.Delivery, oldBody, newBody []byte) error {
 	}
 
 	return nil
+}
+
+// isXML reports whether a message's content type or body declares it as XML.
+func isXML(message *broker.Delivery, body []byte) bool {
+	return strings.Contains(message.ContentType, "xml") || bytes.HasPrefix(body, []byte("<?xml"))
 }
 
 // checkXML returns an error unless document is a single well-formed element. It ignores the character set.

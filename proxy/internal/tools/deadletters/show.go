@@ -30,6 +30,9 @@ type Detail struct {
 
 	Edit      EditRule `json:"edit"`
 	CanBeDone bool     `json:"can_be_done"` // MarkDone would accept it
+
+	dead   republish.DeadLetter
+	stored recordLookup
 }
 
 // Show returns a dead letter with its record, or a NotFoundError. It reads the queue only as far as needed.
@@ -72,6 +75,8 @@ func (q *Queue) describe(ctx context.Context, dead republish.DeadLetter) Detail 
 	detail.RecordProblem = answer.ErrText(stored.err)
 	detail.NotFound = wasSearchedInVain(dead, stored)
 	detail.Edit = q.editRule(dead, stored)
+	detail.dead = dead
+	detail.stored = stored
 	detail.CanBeDone = q.checkCanBeDone(dead, stored) == nil
 
 	return detail

@@ -14,6 +14,7 @@ import (
 	"rabbitonce/dedup/secure"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/request/proxyprobe"
+	"rabbitonce/proxy/internal/tools/charset"
 	"rabbitonce/proxy/internal/tools/verify/testdb"
 )
 
@@ -80,7 +81,10 @@ func (o Options) databaseConfig() (testdb.Config, error) {
 		if err != nil {
 			return testdb.Config{}, fmt.Errorf("%s_FILE: %w", DatabaseVariable, err)
 		}
-		url = strings.TrimSpace(string(content))
+		if charset.Other(content) == charset.UTF16 {
+			return testdb.Config{}, fmt.Errorf("%s_FILE: %s is UTF-16: save it as UTF-8", DatabaseVariable, path)
+		}
+		url = strings.TrimSpace(string(charset.WithoutMark(content)))
 	}
 
 	if url == "" {

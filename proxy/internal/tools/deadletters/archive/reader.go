@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/tools/charset"
 )
 
 // Reader reads an export.
@@ -29,6 +30,11 @@ func (r *Reader) Read() (*broker.Delivery, error) {
 			return nil, err
 		}
 
+		if other := charset.Other(raw); other != "" { // the JSON decoder would silently replace such letters
+			return nil, errors.New("it is " + other + ": use the file as export --output wrote it, or save it as UTF-8")
+		}
+
+		raw = charset.WithoutMark(raw)
 		if len(bytes.TrimSpace(raw)) > 0 {
 			return parseLine(raw)
 		}
