@@ -5,16 +5,15 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"slices"
 	"strings"
 
 	"rabbitonce/forward/internal/suspicious"
 )
 
 const (
-	maxAnswerBody = 64 << 10 // the start, which is judged; answer_rest.go reads the rest of a success
-	maxExcerpt    = 1 << 10  // kept for the dead letter
-	minReadSpace  = 4 << 10  // free bytes in the buffer before each read of a body
+	maxAnswerBody   = 64 << 10 // the start, which is judged; answer_rest.go reads the rest of a success
+	maxExcerpt      = 1 << 10  // kept for the dead letter
+	minAnswerBuffer = 4 << 10  // the first size of the buffer for a body
 )
 
 // readAnswer reads and classifies an HTTP answer. reusable reports that the connection can carry another request.
@@ -59,15 +58,15 @@ func (p *post) readFullAnswer(ctx context.Context, conn *conn) (result Result, r
 	body := &bodyReader{in: response.Body}
 
 	start, err := p.readStart(body)
-	if err == nil {
-		result = p.classifyAnswer(status, response.Header, start)
-	}
-	if err == nil && result.Succeeded() {
-		err = p.finishSuccess(conn, response, body, start, &result)
-	}
 	if err != nil {
-		err = p.wrapError(ctx, "while the answer was read", redactQuotes(err))
-		return p.incompleteResult(status, start, err), false
+		return p.incompleteResult(status, start, p.wrapReadError(ctx, err)), false
+	}
+
+	result = p.classifyAnswer(status, response.Header, start)
+	if result.Succeeded() {
+		if err := p.finishSuccess(conn, response, body, start, &result); err != nil {
+			return p.incompleteResult(status, start, p.unfinishedAnswer(p.wrapReadError(ctx, err))), false
+		}
 	}
 
 	wasDone := result.Outcome == Done
@@ -104,6 +103,11 @@ func (p *post) needsHeader(status int) bool {
 	return !ordinarySuccess || dependsOnText || p.request.Diagnose || p.request.KeepAnswer || !p.client.answered.Load()
 }
 
+// wrapReadError is wrapError for a body that broke off.
+func (p *post) wrapReadError(ctx context.Context, err error) error {
+	return p.wrapError(ctx, "while the answer was read", redactQuotes(err))
+}
+
 // incompleteResult returns the result of an answer that broke off with err.
 func (p *post) incompleteResult(status int, body []byte, err error) Result {
 	p.gotTLSRefusal = isTLSRefusal(status, body)
@@ -123,7 +127,10 @@ func (p *post) readStart(body *bodyReader) (start []byte, err error) {
 
 	start = p.answerBuffer[:0]
 	for len(start) < limit && err == nil {
-		start = slices.Grow(start, minReadSpace)
+		if len(start) == cap(start) { // append would overshoot the limit, in a buffer that a long answer holds to its end
+			size := min(max(2*len(start), minAnswerBuffer), limit)
+			start = append(make([]byte, 0, size), start...)
+		}
 		free := start[len(start):min(cap(start), limit)]
 
 		var n int

@@ -48,6 +48,28 @@ func (p *post) finishSuccess(conn *conn, response *http.Response, body *bodyRead
 	return nil
 }
 
+// unfinishedError is why a success does not count: its exchange has not ended.
+type unfinishedError struct {
+	error
+	hint string
+}
+
+func (e unfinishedError) Unwrap() error { return e.error }
+
+// UnfinishedHint tells package hint what the operator can do, which the status would hide.
+func (e unfinishedError) UnfinishedHint() string { return e.hint }
+
+// unfinishedAnswer adds a hint to the error of a long success that broke off.
+func (p *post) unfinishedAnswer(err error) error {
+	hint := "the service begins a long answer with a success, and does not end it: " +
+		"look in its log for an exception, or for a request that outlasts FORWARD_TIMEOUT"
+
+	if allowsDoneText := !p.client.config.Batches() && !p.client.config.LongWork(); allowsDoneText {
+		hint += ". If a text in the first 64 KiB shows that the work is committed, set FORWARD_DONE_TEXT to that text"
+	}
+	return unfinishedError{error: err, hint: hint}
+}
+
 // isSettled reports whether the start of a success shows that the handler has decided, so that the success stands even
 // if its rest never comes. A streamed 2xx does not: a server sends that status with the handler's first output.
 func (p *post) isSettled(response *http.Response, start []byte, outcome Outcome) bool {

@@ -14,6 +14,9 @@ const (
 	stallChecks = 10
 )
 
+const slowReaderHint = "the service answers with a success before it has read the body, and then reads slowly: " +
+	"have it read the body before it answers, and set FORWARD_TIMEOUT long enough for that"
+
 var errUploadStalled = errors.New("the service has stopped reading the body")
 
 // writeBodyAndReadAnswer writes the large body while it reads the answer, because the service may answer early.
@@ -36,7 +39,7 @@ func (p *post) writeBodyAndReadAnswer(ctx context.Context, conn *conn) (result R
 	writeErr := p.awaitUpload(conn, writeDone)
 	if errors.Is(writeErr, os.ErrDeadlineExceeded) {
 		err := p.wrapError(ctx, "while the body was sent, after an early answer", writeErr)
-		return Result{Outcome: Unknown, Status: result.Status, Err: err}, false
+		return Result{Outcome: Unknown, Status: result.Status, Err: unfinishedError{error: err, hint: slowReaderHint}}, false
 	}
 	return result, reusable && writeErr == nil
 }

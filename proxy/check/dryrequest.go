@@ -254,6 +254,7 @@ func hasSpecificHint(result forward.Result) bool {
 	unanswered := result.Outcome == forward.Unknown && result.Status == 0
 	connectionBroke := unanswered && !errors.Is(result.Err, forward.ErrTimeout)
 	isKnownError := forward.FastCGIHint(result.Err) != "" ||
+		hint.Unfinished(result.Err) != "" ||
 		errors.Is(result.Err, forward.ErrFailText) ||
 		errors.Is(result.Err, forward.ErrNoDoneText) ||
 		errors.Is(result.Err, forward.ErrNotHTTP) ||

@@ -66,6 +66,10 @@ func (s Setup) forErrorOrStatus(result forward.Result) string {
 		return hint
 	}
 
+	if hint := Unfinished(result.Err); hint != "" {
+		return hint
+	}
+
 	if hint := WithLogin(result); s.HasLogin && hint != "" {
 		return hint
 	}
@@ -99,6 +103,20 @@ func (s Setup) forErrorOrStatus(result forward.Result) string {
 	default:
 		return s.forStatus(result)
 	}
+}
+
+// unfinishedError is the error of a success whose answer or upload has not ended.
+type unfinishedError interface {
+	error
+	UnfinishedHint() string
+}
+
+// Unfinished returns the hint for a success that does not count because its exchange has not ended, or else "".
+func Unfinished(err error) string {
+	if unfinished, ok := errors.AsType[unfinishedError](err); ok {
+		return unfinished.UnfinishedHint()
+	}
+	return ""
 }
 
 func (s Setup) forStatus(result forward.Result) string {

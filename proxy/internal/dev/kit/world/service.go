@@ -24,9 +24,10 @@ type Reply struct {
 	Wait  <-chan struct{} // work until this is closed, whether or not the caller is still there
 	Delay time.Duration   // work that long, likewise
 
-	Hang bool   // wait until the caller is gone
-	Drop bool   // close the connection without an answer
-	Raw  string // write exactly this, and close the connection
+	Begin string // write this before hanging
+	Hang  bool   // wait until the caller is gone
+	Drop  bool   // close the connection without an answer
+	Raw   string // write exactly this, and close the connection
 
 	Status int
 	Header http.Header
@@ -137,6 +138,9 @@ func (w *World) serveService(conn net.Conn) {
 		r.Replica = conn.RemoteAddr().String()
 		place, reply := w.receive(r)
 		w.work(reply)
+		if reply.Begin != "" {
+			_, _ = io.WriteString(conn, reply.Begin) //nolint:errcheck // the caller may be gone
+		}
 		if reply.Hang {
 			_, _ = io.Copy(io.Discard, reader)
 		}
