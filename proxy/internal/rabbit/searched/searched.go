@@ -5,8 +5,8 @@ package searched
 import "rabbitonce/proxy/republish"
 
 const (
-	// NotFoundHeader marks a dead letter whose work a search after its last request has not found, or whose only doubt
-	// is a slow rejection.
+	// NotFoundHeader marks a dead letter whose work a search after its last request has not found. Version 0.9.0 also
+	// sets it after a slow rejection.
 	NotFoundHeader = republish.HeaderPrefix + "not-found"
 
 	// CorrectedHeader marks the message that an edit has sent for such a dead letter.

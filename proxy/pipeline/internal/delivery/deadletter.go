@@ -27,18 +27,14 @@ func (r *Recorder) deadLetter(reason dedup.Reason, result *forward.Result) messa
 	a.releaseSlots()
 	a.reportTakeover(StepDeadLetter)
 
-	slowRejection := reason == dedup.ReasonRejected && result != nil && a.isSlowRejection(*result)
-	outcomeUnknown := slowRejection || result != nil && result.Outcome == forward.Unknown
+	outcomeUnknown := result != nil && result.Outcome == forward.Unknown
 	if a.Message.InDoubt && !a.Claim.Record.EverUnknown { // the record was lost, and a redrive must find the doubt in it
 		outcomeUnknown = true
 	}
 
 	deadLetter := r.newDeadLetter(reason, result)
 	deadLetter.KeepRecord = a.Claim.Record.EverUnknown || outcomeUnknown // the work may be done: keep stopping duplicates
-
-	// A search right after a slow rejection could not see its late commit. The correction's own search comes later.
-	isOnlyDoubt := slowRejection && !a.Message.InDoubt
-	deadLetter.NotFound = isOnlyDoubt || a.lookup.searchedInVain(reason)
+	deadLetter.NotFound = a.lookup.searchedInVain(reason)
 
 	if err := d.Records.markDead(a.AbortCtx, a.Claim.Lease, reason, deadLetter.DeadID, outcomeUnknown); err != nil {
 		return r.afterFailedWrite(err)
@@ -102,9 +98,8 @@ func (r *Recorder) deadLetterUnlessDone(reason dedup.Reason, result forward.Resu
 		return message.Succeed(message.NoStatus)
 	}
 
-	// The resolver cannot tell yet. A correction gets no doubt of its own, or the original's work could pass for it.
-	slowRejection := reason == dedup.ReasonRejected && a.isSlowRejection(result)
-	outcomeUnknown := slowRejection && !a.lookup.findsOnlyOriginal(a.Claim.Record)
+	// The resolver cannot tell yet.
+	const outcomeUnknown = false // this attempt's own POST was answered
 	if err := d.Records.markDead(a.AbortCtx, a.Claim.Lease, reason, dedup.NewDeadID(), outcomeUnknown); err != nil {
 		return r.afterFailedWrite(err)
 	}
@@ -120,7 +115,7 @@ func (r *Recorder) republishUnlessDone(dead FinalRecord) message.Next {
 	a := r.attempt
 	d := a.deliverer
 
-	// A slow rejection can count as a second unknown outcome, which would wait for a witness. But no resend follows.
+	// A second unknown outcome would wait for a witness. But no resend follows a rejection.
 	inQuestion := dead.Record
 	if inQuestion.Reason == dedup.ReasonRejected {
 		inQuestion.Unknown = min(inQuestion.Unknown, 1)

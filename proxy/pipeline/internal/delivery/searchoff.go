@@ -7,9 +7,9 @@ import (
 	"rabbitonce/forward"
 )
 
-// With a search, a dead letter such as a slow rejection can be in doubt without saying so in its reason, because its
-// redrive searches first. FORWARD_ON_UNKNOWN=deadletter turns that search off, also for a redrive that already waits.
-// Such a redrive returns once as unknown-outcome, which asks the operator to look.
+// With a search, a dead letter can be in doubt without saying so in its reason, because its redrive searches first.
+// FORWARD_ON_UNKNOWN=deadletter turns that search off, also for a redrive that already waits. Such a redrive returns
+// once as unknown-outcome, which asks the operator to look.
 
 var errSearchOff = errors.New("the retry was not sent, because an earlier request may have done the work, " +
 	"and the search is off: look in the service, then mark this as done or retry it again")

@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"errors"
-	"net/http"
 	"time"
 
 	"rabbitonce/dedup"
@@ -72,20 +71,11 @@ func (r *Recorder) doubtIfSlow(result forward.Result, decision Decision) (forwar
 	return result, decision
 }
 
-// isSlowRejection reports whether the work may be committed despite a rejection, because a gateway can also give up
-// with 400. The record then keeps the doubt, so that a duplicate, a redrive or a correction searches first.
-//
-// Only the service itself declines a payment, or finds the content unprocessable.
-func (a *Attempt) isSlowRejection(result forward.Result) bool {
-	isFromService := result.Status == http.StatusPaymentRequired || result.Status == http.StatusUnprocessableEntity
-	return result.Outcome == forward.Reject && !isFromService && a.mayCommitLate(result)
-}
-
 var errRejectedButListed = errors.New("the message was rejected, but the search lists it: " +
 	"look at that item in the service, and mark this as done if it was accepted")
 
-// wasRejectedSlowly reports whether a dead record is that of a slow rejection. An item that the search lists may then be
-// the refused one, and its dead letter may still be unpublished. A rejection after a lost record looks the same.
+// wasRejectedSlowly reports whether a dead record is that of a slow rejection, which version 0.9.0 stores as an unknown
+// outcome. An item that the search lists may then be the refused one. A rejection after a lost record looks the same.
 func (d *Deliverer) wasRejectedSlowly(dead dedup.Record) bool {
 	awaitsDeadline := dead.NotBefore.After(dead.At)
 	allUnknown := dead.Unknown == dead.Attempts // also holds if the record was written after the deadline

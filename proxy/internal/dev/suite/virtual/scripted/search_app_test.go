@@ -40,6 +40,8 @@ type searchFaults struct {
 	replace func(query string) *world.Reply // may answer in the search's place
 }
 
+var failingSearch = searchFaults{replace: func(string) *world.Reply { return &world.Reply{Status: http.StatusInternalServerError} }}
+
 // searchApp has no inbox: each request that it works on adds an item. The first request for an ID that begins with "done"
 // or "undone" gets no answer, and only the former is worked on.
 type searchApp struct {
@@ -56,7 +58,11 @@ type searchItem struct {
 }
 
 func runSearch(t *testing.T, name string, test func(w *world.World, app *searchApp)) {
-	world.RunCase(t, name, searchingByMark, func(_ *testing.T, w *world.World) {
+	runSearchWith(t, name, searchingByMark, test)
+}
+
+func runSearchWith(t *testing.T, name string, options world.Options, test func(w *world.World, app *searchApp)) {
+	world.RunCase(t, name, options, func(_ *testing.T, w *world.World) {
 		app := &searchApp{w: w}
 		w.Handle(app.post)
 		w.HandleGet(app.get)

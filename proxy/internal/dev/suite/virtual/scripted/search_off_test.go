@@ -34,13 +34,11 @@ func (a *searchApp) answerFirst(replies ...world.Reply) {
 	})
 }
 
-// retryAndTurnSearchOff publishes "late", retries its dead letter while the search fails, and follows the page's remedy.
+// retryAndTurnSearchOff retries a dead letter in doubt while the search fails, and follows the page's remedy.
 func (a *searchApp) retryAndTurnSearchOff(r *world.Replica, settings ...string) {
-	a.w.Publish("late")
-	time.Sleep(30 * time.Second)
-	a.w.WantFinished("late rejected")
+	a.leaveDeadLetterInDoubt()
 
-	a.set(searchFaults{replace: func(string) *world.Reply { return &world.Reply{Status: http.StatusInternalServerError} }})
+	a.set(failingSearch)
 	retryOnlyDeadLetter(a.w)
 	a.wantNotice(r, searchOff, "Keep the other settings", "unknown-outcome dead letter is then sent without a search")
 
@@ -51,11 +49,10 @@ func (a *searchApp) retryAndTurnSearchOff(r *world.Replica, settings ...string) 
 
 func TestARetryAfterTheSearchIsTurnedOff(t *testing.T) {
 	rejection := world.Reply{Status: http.StatusBadRequest}
-	slowRejection := world.Reply{Status: http.StatusBadRequest, Delay: 11 * time.Second}
 
 	runSearch(t, "saved work is not repeated", func(w *world.World, app *searchApp) {
 		r := app.startWithWitness(atDefaultTimes...)
-		app.lockOnce(slowRejection, 20*time.Second)
+		app.commitLate(20 * time.Second)
 		app.retryAndTurnSearchOff(r)
 
 		app.wantItems("late", 1)
@@ -70,7 +67,6 @@ func TestARetryAfterTheSearchIsTurnedOff(t *testing.T) {
 
 	runSearch(t, "the second retry is sent", func(w *world.World, app *searchApp) {
 		r := app.startWithWitness(atDefaultTimes...)
-		app.answerFirst(slowRejection)
 		app.retryAndTurnSearchOff(r)
 		app.wantItems("late", 0)
 
@@ -81,10 +77,6 @@ func TestARetryAfterTheSearchIsTurnedOff(t *testing.T) {
 	runSearch(t, "observe mode sends it, under a claim", func(w *world.World, app *searchApp) {
 		r := app.startWithWitness(atDefaultTimes...)
 		w.Handle(func(request world.Request) world.Reply {
-			if request.Earlier == 0 {
-				return slowRejection
-			}
-
 			w.WantRecord("late", dedup.StateProcessing)
 			return app.post(request)
 		})

@@ -2,66 +2,63 @@ package scripted
 
 import (
 	"net/http"
+	"slices"
 	"testing"
 	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
 
-func TestASlowRejectionKeepsItsDoubt(t *testing.T) {
-	slow := world.Reply{Status: http.StatusBadRequest, Delay: 11 * time.Second}
+var slow400 = world.Reply{Status: http.StatusBadRequest, Delay: 10500 * time.Millisecond}
 
-	committedLate := func(name string, test func(w *world.World)) {
+func TestASlowRejectionIsFinal(t *testing.T) {
+	// The application stores the item that it declines, so the search lists it.
+	declined := func(name string, mend func(w *world.World)) {
 		runSearch(t, name, func(w *world.World, app *searchApp) {
 			app.startWithWitness(atDefaultTimes...)
-			app.lockOnce(slow, 20*time.Second)
+			app.lockOnce(slow400, time.Second)
 			w.Publish("late")
-			time.Sleep(30 * time.Second)
+			time.Sleep(15 * time.Second)
 			w.WantFinished("late rejected")
 
-			test(w)
-			app.wantItems("late", 1)
+			mend(w)
+			time.Sleep(5 * time.Second)
+			w.WantRequests("witness #1 204", "late #1 400", "late #1 204")
+			w.WantRecord("late", dedup.StateDone)
 		})
 	}
 
-	committedLate("a duplicate is not sent", func(w *world.World) {
-		w.Publish("late")
-		time.Sleep(time.Minute)
-
-		w.WantFinished("late rejected", "late rejected")
-	})
-
-	committedLate("a retry searches first", func(w *world.World) {
+	declined("a retry is sent", func(w *world.World) {
 		w.Command("dead-letters", "retry", world.Queue, deadLetterNames(w)[0])
-		time.Sleep(time.Minute)
-
-		w.WantRecord("late", dedup.StateDone)
 	})
 
-	runSearch(t, "an item that was stored and refused is still a dead letter", func(w *world.World, app *searchApp) {
-		app.startWithWitness(atDefaultTimes...)
-		app.lockOnce(slow, time.Second)
-		w.Publish("late")
-		time.Sleep(15 * time.Second)
-
-		w.WantFinished("late rejected")
+	declined("an edit is sent, and needs no confirmation", func(w *world.World) {
+		unconfirmed := correct(w, nil)
+		w.WantText("the edit", unconfirmed.Stdout+unconfirmed.Stderr, "sent to orders")
 	})
 
-	runSearch(t, "a correction searches first", func(w *world.World, app *searchApp) {
-		app.startWithWitness(atDefaultTimes...)
-		app.lockOnce(slow, 50*time.Second)
-		w.Publish("late")
-		time.Sleep(15 * time.Second)
-		wantCorrected(w)
-		time.Sleep(time.Minute)
-
-		app.wantItems("late", 1)
-		w.WantFinished("late unknown-outcome")
+	declined("the publisher corrects it under the same ID", func(w *world.World) {
+		w.PublishTo(world.Queue, amqp.Publishing{MessageId: "late", Body: []byte(correctedOrder)})
 	})
+
+	for name, command := range map[string][]string{"retry": retryFailed, "redrive": {"redrive", world.Queue, "--from", failedQueue}} {
+		runSearchInRejectMode(t, "in reject mode, the first "+name+" is sent", func(w *world.World, app *searchApp) {
+			app.answerFirst(slow400)
+			w.Publish("late")
+			time.Sleep(15 * time.Second)
+			w.WantQueue(failedQueue, 1, 0)
+
+			w.Want("exit code", w.Command(command...).Code, 0)
+			time.Sleep(5 * time.Second)
+			app.wantExact("late")
+		})
+	}
 
 	runSearch(t, "invalid orders stay correctable under a slow rate", func(w *world.World, app *searchApp) {
-		app.startRefusing(errorStyle{refusal: slow}, "FORWARD_RATE=0.5")
+		app.startRefusing(errorStyle{refusal: slow400}, "FORWARD_RATE=0.5")
 		ids := world.IDs("bad", 3)
 		w.Publish(ids...)
 		time.Sleep(time.Minute)
@@ -74,26 +71,77 @@ func TestASlowRejectionKeepsItsDoubt(t *testing.T) {
 	})
 
 	runSearch(t, "it is correctable while the search lags", func(w *world.World, app *searchApp) {
-		app.startRefusing(errorStyle{refusal: slow})
+		app.startRefusing(errorStyle{refusal: slow400})
 		app.set(searchFaults{lag: 20 * time.Second})
 		w.Publish("bad")
 		app.keepBusy(15)
 		wantCorrected(w)
 	})
+}
 
-	for name, reply := range map[string]world.Reply{
-		"422":             {Status: http.StatusUnprocessableEntity, Delay: slow.Delay},
-		"Delivery-Action": slowAction("reject"),
-	} {
-		runSearch(t, "but not after "+name, func(w *world.World, app *searchApp) {
-			app.startRefusing(errorStyle{refusal: reply})
-			w.Publish("bad")
-			time.Sleep(15 * time.Second)
+// failedQueue is behind the dead-letter exchange of runSearchInRejectMode.
+const failedQueue = "orders-failed"
 
-			unconfirmed := correct(w, nil)
-			w.WantText("the edit", unconfirmed.Stdout+unconfirmed.Stderr, "sent to orders")
-		})
+var retryFailed = []string{"dead-letters", "retry", world.Queue, "--from", failedQueue, "--id", "late"}
+
+// runSearchInRejectMode starts a replica with a witness.
+func runSearchInRejectMode(t *testing.T, name string, test func(w *world.World, app *searchApp)) {
+	options := world.Options{
+		Environ:   slices.Concat(searchingByMark.Environ, atDefaultTimes, []string{"DEADLETTER_MODE=reject"}),
+		Arguments: amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": failedQueue},
 	}
+
+	runSearchWith(t, name, options, func(w *world.World, app *searchApp) {
+		w.Declare(failedQueue, nil)
+		app.startWithWitness()
+		test(w, app)
+	})
+}
+
+func TestAGatewayThatGivesUpWith400IsListedAsUnknown(t *testing.T) {
+	settings := slices.Concat(atDefaultTimes, []string{"FORWARD_STATUS_UNKNOWN=400,499-599"})
+
+	runSearch(t, "a late commit and a duplicate give one item", func(w *world.World, app *searchApp) {
+		app.startWithWitness(settings...)
+		app.lockOnce(slow400, lastCoveredCommit)
+		w.Publish("late")
+		time.Sleep(15 * time.Second)
+		w.Publish("late")
+		time.Sleep(5 * time.Minute)
+
+		app.wantExact("late")
+	})
+
+	runSearch(t, "so does a correction, although the search fails", func(w *world.World, app *searchApp) {
+		app.startWithWitness(settings...)
+		w.Handle(func(r world.Request) world.Reply {
+			if r.Body != correctedOrder {
+				return world.Reply{Status: http.StatusUnprocessableEntity}
+			}
+
+			time.AfterFunc(40*time.Second, func() { app.store(r) })
+			app.set(failingSearch)
+			time.AfterFunc(70*time.Second, func() { app.set(searchFaults{}) })
+			return slow400
+		})
+
+		w.Publish("bad")
+		time.Sleep(5 * time.Second)
+		wantCorrected(w)
+		time.Sleep(10 * time.Minute)
+
+		app.wantExact("bad")
+	})
+
+	runSearch(t, "the application's own 400 takes all its attempts", func(w *world.World, app *searchApp) {
+		app.startWithWitness(append([]string{"RETRY_MAX_ATTEMPTS=3"}, settings...)...)
+		w.Script("bad", world.Reply{Status: http.StatusBadRequest})
+		w.Publish("bad")
+		time.Sleep(10 * time.Minute)
+
+		w.Want("requests", len(w.Requests("bad")), 3)
+		w.WantFinished("bad attempts-exhausted")
+	})
 }
 
 func TestASlowRejectionBecomesADeadLetterDespiteAFault(t *testing.T) {
@@ -129,50 +177,21 @@ func TestASlowRejectionBecomesADeadLetterDespiteAFault(t *testing.T) {
 	for name, fault := range faults {
 		runSearch(t, name, func(w *world.World, app *searchApp) {
 			r := app.startWithWitness(atDefaultTimes...)
-			app.lockOnce(world.Reply{Status: http.StatusBadRequest, Delay: 11 * time.Second}, time.Second)
+			app.lockOnce(slow400, time.Second)
 			w.Publish("late")
 			w.AwaitRequest("late", 1)
 
 			fault(w, r)
 			time.Sleep(time.Minute)
 			w.WantFinished("late rejected")
-
-			for _, deadLetter := range deadLetterNames(w) {
-				shown := w.Command("dead-letters", "show", world.Queue, deadLetter).Stdout
-				w.WantText("the dead letter", shown, "the search lists it")
-
-				w.Want("exit code of done", w.Command("dead-letters", "done", world.Queue, deadLetter, "--yes").Code, 0)
-			}
-			app.wantExact("late")
+			app.wantItems("late", 1)
 		})
 	}
 }
 
-func TestADuplicateDoesNotTurnASlowRejectionIntoASuccess(t *testing.T) {
-	runSearch(t, "after an earlier attempt", func(w *world.World, app *searchApp) {
-		app.startWithWitness(atDefaultTimes...)
-		w.Handle(func(r world.Request) world.Reply {
-			if r.Earlier == 0 {
-				return world.Reply{Status: http.StatusTooManyRequests}
-			}
-
-			app.store(r)
-			return world.Reply{Status: http.StatusBadRequest, Delay: 11 * time.Second}
-		})
-
-		w.Publish("declined")
-		time.Sleep(time.Minute)
-		w.Publish("declined")
-		time.Sleep(time.Minute)
-
-		app.wantItems("declined", 1)
-		w.WantFinished("declined rejected", "declined rejected")
-	})
-}
-
 // rejectResendSlowly gives "late" an unknown outcome, and its resend a slow rejection, right after which the search fails.
 // It returns 35 seconds into that resend.
-func (a *searchApp) rejectResendSlowly(work func(world.Request)) {
+func (a *searchApp) rejectResendSlowly() {
 	resent := make(chan struct{})
 	a.w.Handle(func(r world.Request) world.Reply {
 		if r.ID != "late" || r.Earlier > 1 {
@@ -182,9 +201,8 @@ func (a *searchApp) rejectResendSlowly(work func(world.Request)) {
 			return world.Reply{Status: http.StatusGatewayTimeout}
 		}
 
-		work(r)
 		close(resent)
-		return world.Reply{Status: http.StatusBadRequest, Delay: 11 * time.Second}
+		return slow400
 	})
 
 	a.w.Publish("late")
@@ -193,7 +211,7 @@ func (a *searchApp) rejectResendSlowly(work func(world.Request)) {
 	case <-time.After(5 * time.Minute):
 	}
 
-	a.set(searchFaults{replace: func(string) *world.Reply { return &world.Reply{Status: http.StatusInternalServerError} }})
+	a.set(failingSearch)
 	time.Sleep(12 * time.Second)
 
 	a.set(searchFaults{})
@@ -201,31 +219,16 @@ func (a *searchApp) rejectResendSlowly(work func(world.Request)) {
 }
 
 func TestASlowRejectionOfAResendWhileTheSearchFails(t *testing.T) {
-	savesNothing := func(world.Request) {}
-
-	runSearch(t, "a retry waits for the deadline", func(w *world.World, app *searchApp) {
-		app.startWithWitness(atDefaultTimes...)
-		app.rejectResendSlowly(func(r world.Request) {
-			time.AfterFunc(55*time.Second, func() { app.store(r) })
-		})
-
-		w.Command("dead-letters", "retry", world.Queue, deadLetterNames(w)[0])
-		time.Sleep(2 * time.Minute)
-
-		app.wantItems("late", 1)
-		w.WantRecord("late", dedup.StateDone)
-	})
-
 	runSearch(t, "it is correctable", func(w *world.World, app *searchApp) {
 		app.startWithWitness(atDefaultTimes...)
-		app.rejectResendSlowly(savesNothing)
+		app.rejectResendSlowly()
 
 		wantCorrected(w)
 	})
 
 	runSearch(t, "its dead letter waits for no witness", func(w *world.World, app *searchApp) {
 		w.Start("first", append([]string{"ORDERING=queue"}, atDefaultTimes...)...)
-		app.rejectResendSlowly(savesNothing)
+		app.rejectResendSlowly()
 
 		w.WantFinished("late rejected")
 	})
@@ -251,29 +254,5 @@ func TestARejectionThatIsRecordedAfterItsDeadlineWaitsForNoWitness(t *testing.T)
 		time.Sleep(10 * time.Minute)
 
 		w.WantFinished("bad rejected")
-	})
-}
-
-func TestTheOriginalDoesNotPassForASlowlyRejectedCorrection(t *testing.T) {
-	runSearch(t, "the search fails after the rejection", func(w *world.World, app *searchApp) {
-		app.startWithWitness(atDefaultTimes...)
-		w.Handle(func(r world.Request) world.Reply {
-			if r.Body == correctedOrder {
-				app.set(searchFaults{replace: func(string) *world.Reply { return &world.Reply{Status: http.StatusInternalServerError} }})
-				time.AfterFunc(time.Minute, func() { app.set(searchFaults{}) })
-			} else {
-				time.AfterFunc(100*time.Second, func() { app.store(r) })
-			}
-			return world.Reply{Status: http.StatusBadRequest, Delay: 11 * time.Second}
-		})
-
-		w.Publish("late")
-		time.Sleep(15 * time.Second)
-		wantCorrected(w)
-		time.Sleep(10 * time.Minute)
-		w.WantFinished("late rejected")
-
-		shown := w.Command("dead-letters", "show", world.Queue, deadLetterNames(w)[0]).Stdout
-		w.WantText("the dead letter", shown, "the correction was not saved")
 	})
 }

@@ -17,7 +17,6 @@ const (
 	noException exception = ""
 
 	commitsTooLate   exception = "repeated: it commits after the wait (lookup.md#late-commits)"
-	retriedTooSoon   exception = "repeated: the operator retries a slow rejection during its lock (lookup.md#late-commits)"
 	missedUnproven   exception = "repeated: without a witness, a page passes the health check (lookup.md#limits-of-a-search)"
 	halfFoundInDoubt exception = "lost: half-done work is found after an unknown outcome (lookup.md#limits-of-a-search)"
 	waitsForWitness  exception = "waits for the first success (lookup.md#limits-of-a-search)"
@@ -40,8 +39,6 @@ func (w *simulation) excuseRepeat(b *book, first, repeat *entry) exception {
 	app := w.schedule.app
 	search := b.lastLookupBefore(repeat.began)
 	waited := search.at.Sub(first.began) + travelTime
-	wasRunning := search.at.Before(first.committed)
-	wasRetried := first.answer.status == http.StatusBadRequest && w.operator.caseOf(b.id).mends > 0
 
 	switch {
 	case !app.searches, waited < w.schedule.timeout:
@@ -50,8 +47,6 @@ func (w *simulation) excuseRepeat(b *book, first, repeat *entry) exception {
 		return commitsTooLate
 	case search.byPage && app.rate > 0 && w.missedAfterWait(first, b.lastLookupBefore(search.at)):
 		return commitsTooLate // the page has only confirmed a true answer
-	case wasRunning && wasRetried:
-		return retriedTooSoon
 	case search.byPage && app.healthBySearch && app.page.status == http.StatusOK && !w.hasWitness(w.app.pageFrom):
 		return missedUnproven
 	default:
@@ -86,8 +81,12 @@ func (w *simulation) wasUnansweredAtKill(e *entry) bool {
 // excuseHalf wants a cause for the search. An answer with Delivery-Action is none, however slow it is.
 func (w *simulation) excuseHalf(b *book) exception {
 	leavesDoubt := func(e *entry) bool {
-		isDoubtful := e.answer.status <= http.StatusOK || e.answer.status >= http.StatusInternalServerError ||
-			e.ended.Sub(e.began) >= slowRequest
+		status := e.answer.status
+		isDoubtful := status <= http.StatusOK || status >= http.StatusInternalServerError || e.ended.Sub(e.began) >= slowRequest
+		if status == http.StatusBadRequest || status == http.StatusUnprocessableEntity { // however slow it is
+			isDoubtful = status == http.StatusBadRequest && w.schedule.app.hasGatewayWith400()
+		}
+
 		return isDoubtful && e.answer.action == "" || w.wasDisturbed(e.ended, e.ended.Add(travelTime))
 	}
 

@@ -25,6 +25,7 @@ func TestTheBooksExcuseOnlyWhatTheManualStates(t *testing.T) {
 	}{
 		"no work":                             {first("alive", gateway, 1, workNone, 1), 0, "without its work"},
 		"half after a slow Delivery-Action":   {first("alive", failure, 11, workHalf, 0), 0, "half of its work"},
+		"half after a slow rejection":         {first("alive", restAPI.rejection, 11, workHalf, 0), 0, "half of its work"},
 		"half after a gateway's error":        {first("alive", gateway, 1, workHalf, 0), 0, string(halfFoundInDoubt)},
 		"a repeat of work that was visible":   {first("alive", gateway, 1, workWhole, 1), 61, "saved twice"},
 		"a late commit after a quick error":   {first("alive", gateway, 1, workWhole, 90), 61, string(commitsTooLate)},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 )
@@ -38,6 +39,16 @@ type appPlan struct {
 	orders   map[string]*orderPlan
 	page     pagePlan
 	reaction time.Duration // of the operator to a dead letter; 0: there is no operator
+}
+
+// hasGatewayWith400 reports whether a gateway gives up on any request with that status.
+func (p *appPlan) hasGatewayWith400() bool {
+	for _, order := range p.orders {
+		if slices.ContainsFunc(order.handlings, func(h handling) bool { return h.answer.status == http.StatusBadRequest }) {
+			return true
+		}
+	}
+	return false
 }
 
 // orderPlan is what the application does with the requests for one ID.
@@ -95,6 +106,7 @@ func drawWithApplication(seed uint64) *schedule {
 	if r.IntN(40) == 0 || s.app.access != accessOpen && r.IntN(20) == 0 {
 		s.drawOrder(r, quietTime)
 	}
+	s.setStatuses()
 
 	for range r.IntN(3) {
 		f := s.drawAppFault(r)

@@ -19,6 +19,7 @@ const (
 type apiStyle struct {
 	success, rejection, failure appAnswer
 	settings                    []string
+	rejections                  string // FORWARD_STATUS_REJECT, apart from 400; empty for the default
 }
 
 var (
@@ -29,16 +30,18 @@ var (
 		settings:  []string{"FORWARD_STATUS_DONE=201"},
 	}
 	rpcAPI = apiStyle{
-		success:   appAnswer{status: http.StatusOK, body: doneText},
-		rejection: appAnswer{status: http.StatusOK, body: errorText},
-		failure:   appAnswer{status: http.StatusOK, body: errorText},
-		settings:  []string{"FORWARD_STATUS_DONE=200", "FORWARD_DONE_TEXT=" + doneText, "FORWARD_STATUS_REJECT=200,400,422"},
+		success:    appAnswer{status: http.StatusOK, body: doneText},
+		rejection:  appAnswer{status: http.StatusOK, body: errorText},
+		failure:    appAnswer{status: http.StatusOK, body: errorText},
+		settings:   []string{"FORWARD_STATUS_DONE=200", "FORWARD_DONE_TEXT=" + doneText},
+		rejections: "200,422",
 	}
 	soapAPI = apiStyle{
-		success:   appAnswer{status: http.StatusOK, body: doneText},
-		rejection: appAnswer{status: http.StatusInternalServerError, body: errorText},
-		failure:   appAnswer{status: http.StatusInternalServerError, body: errorText},
-		settings:  []string{"FORWARD_STATUS_DONE=200", "FORWARD_DONE_TEXT=" + doneText, "FORWARD_STATUS_REJECT=400,422,500"},
+		success:    appAnswer{status: http.StatusOK, body: doneText},
+		rejection:  appAnswer{status: http.StatusInternalServerError, body: errorText},
+		failure:    appAnswer{status: http.StatusInternalServerError, body: errorText},
+		settings:   []string{"FORWARD_STATUS_DONE=200", "FORWARD_DONE_TEXT=" + doneText},
+		rejections: "422,500",
 	}
 )
 
@@ -60,7 +63,6 @@ func (s *schedule) drawAppSettings(r *rand.Rand) {
 	app.ordering = pick(r, "none", "none", "none", "queue", "queue", "key:json:/customer")
 	app.sendsAction = r.IntN(6) == 0
 
-	s.set("FORWARD_STATUS_UNKNOWN", "499-599")
 	s.set("FORWARD_RATE", app.rate)
 	s.set("ORDERING", app.ordering)
 	s.set("FORWARD_TIMEOUT", s.timeout)
@@ -83,6 +85,22 @@ func (s *schedule) drawAppSettings(r *rand.Rand) {
 	}
 
 	s.drawAccess(r)
+}
+
+// setStatuses follows the guide: 400 is a rejection, unless a gateway gives up with it.
+func (s *schedule) setStatuses() {
+	unknown := "400,499-599"
+	rejections := s.app.api.rejections
+
+	if !s.app.hasGatewayWith400() {
+		unknown = "499-599"
+		rejections += ",400"
+	}
+
+	s.set("FORWARD_STATUS_UNKNOWN", unknown)
+	if s.app.api.rejections != "" {
+		s.set("FORWARD_STATUS_REJECT", rejections)
+	}
 }
 
 func (s *schedule) drawResolver(r *rand.Rand) {
