@@ -75,6 +75,15 @@ func (l *Lease) Reopened() Record {
 	return previous.export()
 }
 
+// RetryDue returns when the retry was due that this claim has begun. It returns the zero time unless the record was waiting.
+func (l *Lease) RetryDue() time.Time {
+	previous := l.granted.previous
+	if previous == nil || previous.state != StateWaiting {
+		return time.Time{}
+	}
+	return time.UnixMilli(previous.notBefore)
+}
+
 // SilentSince returns when the previous claim expired, if this claim is a takeover. Otherwise it returns the zero time.
 func (l *Lease) SilentSince() time.Time {
 	if !l.TookOver() {

@@ -9,6 +9,7 @@ import (
 
 // resentInDoubt returns a notice if messages are sent again although their work may be done. rabbitonce cannot see
 // whether an inbox makes that harmless. One repeat comes with many a restart of the service, so only a second warns.
+// A slow resend after a search warns at once: a service that needs a search has no inbox.
 func resentInDoubt(s *Snapshot) *Notice {
 	repeats := s.Repeats
 	if repeats.Last.IsZero() {
@@ -33,7 +34,13 @@ func resentInDoubt(s *Snapshot) *Notice {
 			`search the log for "is unknown", and check those IDs in the service.`,
 		Said: strings.Join(details, "; "),
 	}
-	if !repeats.Again {
+
+	switch {
+	case repeats.Has(repeat.SlowResend):
+		notice.Meanwhile = "Work may have been done twice. The search did not find it, but both requests may have waited " +
+			"for the same lock. This notice ends 15 minutes after the last slow resend."
+		notice.Advice = advice
+	case !repeats.Again:
 		notice.Severity = SeverityInfo
 	}
 	return notice

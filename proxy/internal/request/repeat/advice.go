@@ -69,6 +69,12 @@ func (s Settings) Advice(cause Cause) string {
 		return "Read in the service's log why its answer does not confirm the work."
 	case SilentJob:
 		return "Look in the service's log for a crash. A job must report within FORWARD_SILENCE, and end within FORWARD_WORK_MAX."
+	case SlowResend:
+		// The search waits three minutes past a timeout of 60 seconds or more. 30 seconds of those are the margin.
+		return `Search the logs of all replicas for "resending a message". Look up the mark or id of each line in the service, ` +
+			"and undo work that is there twice. To prevent this, pause the queue while the job that holds the lock runs. " +
+			"Or set FORWARD_TIMEOUT to the longest lock minus 150 seconds, but at least 60s, " +
+			"and SHUTDOWN_GRACE, DEDUP_LEASE and any proxy's timeout five seconds above that."
 	default:
 		return "The page or log of the replica that sent the earlier request has the cause. " +
 			"If a shutdown has cut that request off, set SHUTDOWN_GRACE=" + seconds(s.Timeout+margin) + "."

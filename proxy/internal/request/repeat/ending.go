@@ -23,6 +23,7 @@ const (
 	Connection       // it broke, or a proxy answered in the service's place
 	Answer           // the service's answer confirmed nothing
 	SilentJob
+	SlowResend // a search has missed a slow request that may still have been running
 
 	causes
 )
@@ -68,6 +69,8 @@ func (e Ending) String() string {
 	switch {
 	case e.Cause == SilentJob:
 		return "a job had no known result"
+	case e.Cause == SlowResend:
+		return "a resend after a slow request took " + took
 	case e.Cause == Timeout:
 		return "a request timed out after " + took
 	case e.Cause == LostLease:

@@ -50,4 +50,8 @@ func (a *Attempt) reportSentRepeat() {
 	default:
 		d.Telemetry.Repeats.Note(a.unknownOutcomes(), repeat.Ending{})
 	}
+
+	if a.resendsAfterSlowRequest() {
+		d.Telemetry.ResentAfterSearch(a.Message, a.Claim.Record.Attempts)
+	}
 }

@@ -41,8 +41,11 @@ func (a *Attempt) mayCommitLate(result forward.Result) bool {
 		return false // no gateway writes Delivery-Action, so the service has ended its work
 	}
 
-	wasSlow := a.Sender.took >= slowRequest || errors.Is(result.Err, forward.ErrTimeout)
-	return wasSlow && a.deliverer.extraWait() > 0
+	return a.wasSlow(result) && a.deliverer.extraWait() > 0
+}
+
+func (a *Attempt) wasSlow(result forward.Result) bool {
+	return a.Sender.took >= slowRequest || errors.Is(result.Err, forward.ErrTimeout)
 }
 
 // doubtIfSlow gives a slow failure or deferral an unknown outcome, because a gateway can also give up with 408 or 429.

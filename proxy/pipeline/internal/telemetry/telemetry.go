@@ -262,6 +262,21 @@ func (t *Telemetry) FoundDespiteAnswer(m *message.Message, last message.DeadLett
 		"hint", "look at its item in the service. If that has failed, let FORWARD_LOOKUP_URL leave out states that mean failure")
 }
 
+// ResentAfterSearch logs a resend whose earlier request may still wait for a lock. The service knows the message by its
+// mark, if it gets one.
+func (t *Telemetry) ResentAfterSearch(m *message.Message, attempt int) {
+	var markField slog.Attr // the log omits an empty one
+	if t.cfg.Forward.SendsMark() {
+		markField = slog.String("mark", forward.Mark(m.Key))
+	}
+
+	t.log.Warn("resending a message that the search did not find: if its earlier request still runs, the work is done twice",
+		"id", m.LogID(),
+		markField,
+		m.Event.LogFields(),
+		"attempt", attempt)
+}
+
 // responseField returns the first line of a dead letter's response, or an empty field, which the log omits. A body can
 // quote the message. It is logged only with the settings for an application that cannot be made to log the cause itself.
 func (t *Telemetry) responseField(dead message.DeadLetter) slog.Attr {

@@ -1,0 +1,38 @@
+package delivery
+
+import (
+	"rabbitonce/forward"
+	"rabbitonce/proxy/internal/request/repeat"
+)
+
+// A lock can outlast the wait for a late commit (slowrequest.go). The search then finds nothing, the resend waits for
+// the same lock, and both requests are saved. The only sign of that is a resend that is slow too. This file reports it,
+// and changes no outcome.
+
+// resendsAfterSlowRequest reports whether the attempt's request follows the wait for a late commit.
+//
+// The record does not say how a request has ended, but its retry is due only after that wait. Several quick attempts
+// can add up to as much time, and then count too.
+func (a *Attempt) resendsAfterSlowRequest() bool {
+	d := a.deliverer
+	if d.extraWait() == 0 || a.Claim.Lease == nil || a.Claim.Record.Unknown == 0 {
+		return false
+	}
+
+	dueAfter := a.Claim.Lease.RetryDue().Sub(a.Claim.Record.FirstClaimed)
+	return a.tookOver() || dueAfter >= d.Cfg.Forward.Timeout+d.extraWait()
+}
+
+// reportSlowResend reports a slow resend after a slow request, unless its result says that it has saved nothing.
+func (a *Attempt) reportSlowResend(result forward.Result) {
+	d := a.deliverer
+	if !a.wasSlow(result) || !a.resendsAfterSlowRequest() {
+		return
+	}
+
+	mayHaveSaved := result.Outcome == forward.Done || result.Outcome == forward.Unknown
+	isInvalid := a.rejections.count > 0 && d.Cfg.Forward.IsDoubtfulRejection(result)
+	if mayHaveSaved && !isInvalid {
+		d.Telemetry.Repeats.Note(a.unknownOutcomes(), repeat.Ending{Cause: repeat.SlowResend, Took: result.Elapsed})
+	}
+}
