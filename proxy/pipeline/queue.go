@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"time"
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
@@ -47,6 +48,8 @@ type Queue struct {
 	features  *[]feature          // behind a pointer, so that Queue stays comparable
 	longWork  *longwork.Handler   // nil without FORWARD_WORK_MAX
 	workQueue *longwork.WorkQueue // likewise
+
+	shutdownGrace time.Duration // of the process, for the advice on repeats
 
 	sourceFailover *failover.Watch    // nil if RABBITMQ_URL has one host
 	workFailover   *failover.Watch    // also nil without FORWARD_WORK_MAX

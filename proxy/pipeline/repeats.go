@@ -19,6 +19,6 @@ func (w *wiring) addLoad() *repeat.Load {
 }
 
 func (q *Queue) repeats() repeat.Report {
-	settings := repeat.Settings{Timeout: q.cfg.Forward.Timeout, Lease: q.cfg.Dedup.Lease, Load: *q.load}
+	settings := repeat.Settings{Timeout: q.cfg.Forward.Timeout, Lease: q.cfg.Dedup.Lease, Grace: q.shutdownGrace, Load: *q.load}
 	return q.source.Telemetry.Repeats.Report(settings)
 }

@@ -84,6 +84,7 @@ func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
 		warnings:       w.warnings,
 		client:         w.client,
 		load:           w.addLoad(),
+		shutdownGrace:  shared.Cfg.ShutdownGrace,
 		loop:           w.loop,
 		source:         w.source,
 		deliverer:      w.deliverer,

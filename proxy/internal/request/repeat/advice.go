@@ -31,7 +31,8 @@ func (l *Load) Add(concurrency int) {
 type Settings struct {
 	Timeout time.Duration
 	Lease   time.Duration
-	Load    Load // of the service's address
+	Grace   time.Duration // SHUTDOWN_GRACE
+	Load    Load          // of the service's address
 }
 
 // Advice returns the remedies for the causes of the repeats, as sentences.
@@ -76,9 +77,17 @@ func (s Settings) Advice(cause Cause) string {
 			"Or set FORWARD_TIMEOUT to the longest lock minus 150 seconds, but at least 60s, " +
 			"and SHUTDOWN_GRACE, DEDUP_LEASE and any proxy's timeout five seconds above that."
 	default:
-		return "The page or log of the replica that sent the earlier request has the cause. " +
-			"If a shutdown has cut that request off, set SHUTDOWN_GRACE=" + seconds(s.Timeout+margin) + "."
+		return "The page or log of the replica that sent the earlier request has the cause." + s.graceAdvice()
 	}
+}
+
+// graceAdvice returns a sentence with a leading space, or "" if the grace is long enough.
+func (s Settings) graceAdvice() string {
+	needed := s.Timeout + margin
+	if s.Grace >= needed {
+		return ""
+	}
+	return " If a shutdown has cut that request off, set SHUTDOWN_GRACE=" + seconds(needed) + "."
 }
 
 func (s Settings) workersAdvice() string {

@@ -174,6 +174,23 @@ func TestTheNextReplicaShowsARepeatAfterAShutdown(t *testing.T) {
 	})
 }
 
+func TestTheNextReplicaAdvisesNoGraceThatIsSet(t *testing.T) {
+	world.Run(t, world.Options{Environ: []string{"FORWARD_TIMEOUT=12s", "SHUTDOWN_GRACE=17s"}}, func(t *testing.T, w *world.World) {
+		w.Script("order", world.Reply{Hang: true}, world.Reply{})
+		old := w.Start("old")
+		w.Publish("order")
+		w.AwaitRequest("order", 1)
+		old.Stop()
+
+		r := w.Start("new")
+		w.Until(time.Minute)
+
+		remedy := shownNotice(r, "resent").Remedy
+		must.Contain(t, remedy, "the replica that sent the earlier request")
+		must.Omit(t, remedy, "SHUTDOWN_GRACE")
+	})
+}
+
 func TestTheRepeatOfASilentJobIsShown(t *testing.T) {
 	options := world.Options{Environ: []string{"FORWARD_WORK_MAX=1h", "FORWARD_SILENCE=10s"}}
 
