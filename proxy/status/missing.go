@@ -1,6 +1,10 @@
 package status
 
-import "rabbitonce/proxy/internal/base/format"
+import (
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/base/format"
+	"rabbitonce/proxy/internal/base/remedy"
+)
 
 // retriesAreMissing returns a notice if retries have long been due, although the queue has run empty.
 func retriesAreMissing(s *Snapshot) *Notice {
@@ -8,12 +12,16 @@ func retriesAreMissing(s *Snapshot) *Notice {
 		return nil
 	}
 
+	var ending remedy.Text = "If none is lacking, `rabbitonce pause QUEUE --all-replicas --for 5s` ends this notice."
+	if s.StoreKind == dedup.StoreMemory { // it has no pause of all replicas
+		ending = "If none is lacking, a restart ends this notice. With DEDUP_STORE=memory, that also forgets which messages are done."
+	}
+
 	return &Notice{
 		What:      "retries have not come back from the broker",
 		Meanwhile: "They are stuck in a wait queue, have expired, were deleted, or another program took them.",
 		Advice: "The log names up to ten. Delete no wait queue: it can hold them although it shows none as ready. " +
-			"Resend only work that your service lacks, with the same ID and body. " +
-			"If none is lacking, `rabbitonce pause QUEUE --all-replicas --for 5s` ends this notice.",
+			"Resend only work that your service lacks, with the same ID and body. " + ending,
 		Said: "at least " + format.Plural(s.Symptoms.MissingRetries, "message"),
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/internal/dev/kit/fakebroker"
+	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
 	"rabbitonce/proxy/status"
 )
@@ -129,6 +130,37 @@ func TestTheNoticeOfMissingRetriesEnds(t *testing.T) {
 			time.Sleep(15 * time.Second)
 			w.Want("the notice", missesRetries(r), false)
 			r.WantMetric("rabbitonce_lateness_seconds", 0)
+		})
+	}
+}
+
+func TestTheRemedyForMissingRetriesFitsTheStore(t *testing.T) {
+	for store, c := range map[string]struct {
+		advised, refused string
+		follow           func(*world.World, *world.Replica) *world.Replica
+	}{
+		world.SharedStore: {"--all-replicas --for 5s", "restart", func(w *world.World, r *world.Replica) *world.Replica {
+			w.Want("exit code", w.Command("pause", world.Queue, "--all-replicas", "--for", "5s").Code, 0)
+			return r
+		}},
+		"DEDUP_STORE=memory": {"a restart ends this notice", "--all-replicas", func(_ *world.World, r *world.Replica) *world.Replica {
+			r.Stop()
+			return r.StartAgain()
+		}},
+	} {
+		options := world.Options{Environ: append([]string{store}, awaiting.Environ...)}
+
+		world.RunCase(t, store, options, func(t *testing.T, w *world.World) {
+			r := loseRetries(w, "a")
+			w.Until(10 * time.Minute)
+
+			remedy := shownNotice(r, "missing-retries").Remedy
+			must.Contain(t, remedy, c.advised)
+			must.Omit(t, remedy, c.refused)
+
+			r = c.follow(w, r)
+			time.Sleep(10 * time.Minute)
+			w.Want("the notice", missesRetries(r), false)
 		})
 	}
 }
