@@ -83,6 +83,23 @@ func (f *Failures) Postpone(key string, wait time.Duration, byBrake bool) {
 	f.byKey[key] = entry
 }
 
+// keepForDuplicate reports whether the listed failure is the one whose retry a duplicate has to wait for. If so, the
+// retry is expected at the end of that wait.
+func (f *Failures) keepForDuplicate(key string, claim dedup.Claim) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	entry := f.byKey[key]
+	isAnswer := entry.Failure.Kind == failure.Request || entry.Failure.Kind == failure.Job
+	if !isAnswer || entry.Attempts != claim.Record.Attempts {
+		return false
+	}
+
+	entry.Next = new(time.Now().UTC().Add(claim.Wait))
+	f.byKey[key] = entry
+	return true
+}
+
 // isScheduled reports whether the service has asked for the wait of a record that is not due yet. A replica that has
 // not seen the answer assumes so if every attempt was deferred.
 func (f *Failures) isScheduled(key string, record dedup.Record) bool {

@@ -197,7 +197,7 @@ func (t *Telemetry) warnOnceOfRebus(m *message.Message) {
 }
 
 // DuplicateWaits counts and lists a duplicate that has to wait, because its record is claimed or its retry is not due yet. It
-// does so once for each message.
+// does so once for each message. The failure for which the duplicate waits stays listed, with the service's response.
 func (t *Telemetry) DuplicateWaits(m *message.Message, claim dedup.Claim) {
 	kind := DuplicateBusy
 	why := failure.Failure{Kind: failure.Busy}
@@ -207,7 +207,12 @@ func (t *Telemetry) DuplicateWaits(m *message.Message, claim dedup.Claim) {
 	}
 
 	counted := t.CountDuplicateOnce(m, kind)
-	if counted {
+	if !counted {
+		return
+	}
+
+	kept := t.Failures.keepForDuplicate(m.Key, claim)
+	if !kept {
 		var noResponse []byte
 		t.Failures.Add(m, claim.Record.Attempts, why, noResponse, claim.Wait)
 	}
