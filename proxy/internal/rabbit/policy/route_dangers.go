@@ -51,7 +51,9 @@ func (f *dangerFinder) checkSourceLimits() {
 	if firstLost < 0 {
 		return
 	}
+
 	effectSuffix, remedyPrefix := f.explainNotKept(keys[firstLost])
+	remedyPrefix = "if this loss is intended, nothing needs to change. Otherwise " + remedyPrefix
 
 	if ttl, ok := f.queue.numberSetting(keyTTL); ok {
 		effect := fmt.Sprintf("the broker deletes a message that waits for %v, even one whose work has begun", ttl.duration())
@@ -60,7 +62,8 @@ func (f *dangerFinder) checkSourceLimits() {
 
 	for _, limit := range f.queue.dropHeadLimits() {
 		const effect = "when the queue is full, the broker deletes its oldest message"
-		f.warn(limit, effect+effectSuffix+overflowCaution, remedyPrefix+f.adviseRemoving(limit))
+		const retryCaution = ". A returning retry can push out a newer message"
+		f.warn(limit, effect+effectSuffix+retryCaution+overflowCaution, remedyPrefix+f.adviseRemoving(limit))
 	}
 }
 
