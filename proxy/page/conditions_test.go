@@ -7,7 +7,9 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/request/backlog"
+	"rabbitonce/proxy/internal/request/drops"
 	"rabbitonce/proxy/internal/request/duplicaterun"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/request/pace"
@@ -62,6 +64,10 @@ func conditionCases() map[string]conditionCase {
 			s.Oldest, s.InFlight, s.Waiting = ago(time.Minute), 4, 12
 			s.Failures = []status.RecentFailure{{At: *s.Oldest, Failure: unknown}}
 		}
+	}
+	dropped := func(d time.Duration) func(snapshot) {
+		retention := policy.Retention{TTL: new(5 * time.Minute), Kept: policy.Yes, KeptIn: []string{"expired"}}
+		return func(s snapshot) { s.Drops.Latest = &drops.Finding{Expired: true, Until: *ago(d), Retention: retention} }
 	}
 	const webPage = "a web page counted as success"
 
@@ -344,6 +350,12 @@ func conditionCases() map[string]conditionCase {
 			"repeated", consumed,
 			[]string{"Messages were sent again after a crash"},
 		},
+
+		"a stop outlasted the TTL": {
+			dropped(time.Minute), "dropped", consumed,
+			[]string{"may have dropped messages", "outlasted its TTL of 5 min", "--from</span> expired <span>--reason</span> broker-expired"},
+		},
+		"a stop outlasted the TTL, long ago": {dropped(16 * time.Minute), "", consumed, nil},
 
 		"an expired call": {
 			func(s snapshot) { s.LastExpiredCall = ago(time.Minute) },

@@ -20,10 +20,21 @@ func (v *view) noticeSection(notice noticeGroup) g.Node {
 		h.H2(g.Text(answer.Capitalize(notice.What))),
 		v.affected(notice),
 		remedySteps(notice, v.process.EnvFile),
-		labelledParagraph("Meanwhile", notice.Meanwhile),
+		v.meanwhile(notice),
 		g.Map(notice.errors, showDetail),
 		labelledParagraph("Manual", "", manualLink(notice.Page)),
 	)
+}
+
+// meanwhile says what happens to the messages. It names the queues if that is not the same for all.
+func (v *view) meanwhile(notice noticeGroup) g.Node {
+	if len(notice.effects) <= 1 {
+		return labelledParagraph("Meanwhile", notice.Meanwhile)
+	}
+
+	return g.Map(notice.effects, func(e effect) g.Node {
+		return labelledParagraph("Meanwhile", "", v.queueNames(e.queues), g.Text(": "+e.text))
+	})
 }
 
 // affected says which queues have a notice, and for how long. It is nil if there is nothing to say.

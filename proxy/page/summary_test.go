@@ -41,6 +41,20 @@ func viewOf(queues ...status.Snapshot) *view {
 	return newView(s, queues, time.Unix(3600, 0))
 }
 
+func TestASharedNoticeNamesTheLimitOfEachQueue(t *testing.T) {
+	orders, prices := allWell(), allWell()
+	prices.Name = "prices"
+	prices.Drops.Retention.TTL = new(20 * time.Second)
+	orders.Service = downWith("dial tcp: refused", "")
+	prices.Service = orders.Service
+
+	v := viewOf(orders, prices)
+
+	const effect = "</span>: Messages go back to the queue and wait there. No attempt is used up."
+	must.Equal(t, "notices", 1, len(v.notices))
+	must.Contain(t, htmlOf(t, v), "orders"+effect+"</p>", "prices"+effect+" The queue has a TTL of 20 s")
+}
+
 // TestNoticesOfManyQueues are put together, and name some.
 func TestNoticesOfManyQueues(t *testing.T) {
 	queues := make([]status.Snapshot, 50)

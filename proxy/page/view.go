@@ -36,11 +36,18 @@ type view struct {
 	runningJobs int
 }
 
-// noticeGroup is a notice that one or more queues have in common. Only their errors differ.
+// noticeGroup is a notice that one or more queues have in common. Only their errors and effects differ.
 type noticeGroup struct {
 	status.Notice
+	queues  []string
+	errors  []string
+	effects []effect
+}
+
+// effect is what happens to the messages of some queues. It depends on each queue's TTL and length limit.
+type effect struct {
+	text   string
 	queues []string
-	errors []string
 }
 
 // queueView is the status of one queue, with what the page derives from its notices.
@@ -136,6 +143,7 @@ func (v *view) addToTotals(snapshot *status.Snapshot) {
 func (v *view) addNotice(queue string, notice status.Notice) {
 	group := v.findOrAddGroup(notice)
 	group.queues = append(group.queues, queue)
+	group.addEffect(queue, notice.Meanwhile)
 
 	isEarlier := !notice.Since.IsZero() && notice.Since.Before(group.Since)
 	if isEarlier || group.Since.IsZero() {
@@ -146,6 +154,17 @@ func (v *view) addNotice(queue string, notice status.Notice) {
 	if isNewError && len(group.errors) < maxNoticeErrors {
 		group.errors = append(group.errors, notice.Said)
 	}
+}
+
+func (group *noticeGroup) addEffect(queue, text string) {
+	for i := range group.effects {
+		if known := &group.effects[i]; known.text == text {
+			known.queues = append(known.queues, queue)
+			return
+		}
+	}
+
+	group.effects = append(group.effects, effect{text: text, queues: []string{queue}})
 }
 
 // findOrAddGroup returns the group of notices with the same text, cause and remedy as notice.

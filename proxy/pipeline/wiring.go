@@ -16,6 +16,7 @@ import (
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/internal/request/backlog"
+	"rabbitonce/proxy/internal/request/drops"
 	"rabbitonce/proxy/internal/request/refusal"
 	"rabbitonce/proxy/internal/request/repeat"
 	"rabbitonce/proxy/internal/request/search"
@@ -133,6 +134,7 @@ type wiring struct {
 	lostConsumer *lostconsumer.Tracker
 
 	symptoms       *symptom.Queue
+	drops          *drops.Watch
 	backlog        *backlog.Watch
 	telemetry      *telemetry.Telemetry
 	records        *delivery.Records
@@ -194,6 +196,7 @@ func (w *wiring) build() (err error) {
 	w.deliverer = w.newDeliverer()
 
 	// Where deliveries come from.
+	w.drops = w.newDropWatch()
 	w.backlog = w.newBacklogWatch()
 	w.source = w.newSource()
 	w.workQueue = w.newWorkQueue()

@@ -26,7 +26,7 @@ func notMoving(s *Snapshot) *Notice {
 	notice := &Notice{
 		What:      "the queue is not moving",
 		Meanwhile: "Messages wait in the queue. No replica has finished one for 10 minutes, and no other consumer seems to take any.",
-		Advice: "Find the active consumers with " + s.listConsumers() + ". Restart or stop another program that hangs. " +
+		Advice: "Find the active consumers with " + s.rabbitmqctl("list_consumers") + ". Restart or stop another program that hangs. " +
 			"If the service of one replica is broken, run `rabbitonce pause QUEUE` on that replica, so that another takes over.",
 		Said: s.backlogText(),
 	}
@@ -67,7 +67,7 @@ func otherConsumers(s *Snapshot) *Notice {
 	return &Notice{
 		What:      "the queue has a consumer that is not a replica",
 		Meanwhile: "The messages that it takes are not checked against this store. If it hangs, it keeps them.",
-		Advice: "During a migration, this is expected. Otherwise find it with " + s.listConsumers() + ", and stop it. " +
+		Advice: "During a migration, this is expected. Otherwise find it with " + s.rabbitmqctl("list_consumers") + ", and stop it. " +
 			"If it is a rabbitonce, give all replicas the same store, DEDUP_PREFIX and DEDUP_CONSUMER.",
 		Said: format.Plural(s.Backlog.OtherConsumers, "consumer") + " not registered in this store",
 	}
@@ -86,6 +86,7 @@ func (s *Snapshot) backlogText() string {
 	return text
 }
 
-func (s *Snapshot) listConsumers() remedy.Text {
-	return remedy.Shell("rabbitmqctl list_consumers -p " + answer.ShellQuote(s.Vhost))
+// rabbitmqctl returns a command of that tool for the queue's vhost.
+func (s *Snapshot) rabbitmqctl(command string) remedy.Text {
+	return remedy.Shell("rabbitmqctl " + command + " -p " + answer.ShellQuote(s.Vhost))
 }

@@ -142,6 +142,7 @@ var conditions = slices.Concat(holds, []Condition{
 	{"late", SeverityWarning, workIsLate, "runbooks/RabbitonceWorkLate.md"},
 	{"not-moving", SeverityStopped, notMoving, "runbooks/RabbitonceNotMoving.md"},
 	{"falling-behind", SeverityWarning, fallingBehind, "runbooks/RabbitonceFallingBehind.md"},
+	{"dropped", SeverityWarning, brokerMayHaveDropped, "5-reference/expiry.md#while-the-queue-is-stopped"},
 	{"expired-calls", SeverityWarning, callsExpire, "5-reference/expiry.md#calls-that-expire-before-their-turn"},
 	{"shared-id", SeverityWarning, sharedIDs, "2-adopt/conflicts.md#conflicts"},
 	{"empty-body", SeverityWarning, emptyBodySkipped, "5-reference/message-ids.md#empty-bodies"},
@@ -195,6 +196,11 @@ func (s *Snapshot) find(candidates []Condition) []Notice {
 		notice.Page = manual.Address + "docs/" + cmp.Or(notice.Page, condition.page)
 		notice.Advice = cmp.Or(notice.Advice, remedy.Prose(notice.Remedy))
 		notice.Remedy = notice.Advice.String()
+
+		messagesWait := notice.Severity >= SeveritySlowed
+		if messagesWait && !s.queueIsMissing() {
+			notice.Meanwhile += describeRetention(s.Drops.Retention)
+		}
 
 		// The notices of a stopped queue say that messages wait in it, which is untrue if the queue is missing.
 		// The broker's notice has its own text for that case.

@@ -21,7 +21,7 @@ func storeLimitsSpeed(s *Snapshot) *Notice {
 	return &Notice{
 		What: "the store (" + s.StoreName() + ") limits the queue's speed",
 		Meanwhile: fmt.Sprintf("The store takes %d ms to answer, and is asked before and after each request. "+
-			"Nothing is lost: messages wait in the queue.", s.SlowStore.ClaimMillis),
+			"Messages wait in the queue.", s.SlowStore.ClaimMillis) + describeRetention(s.Drops.Retention),
 		Remedy: "To speed the queue up, " + s.SlowStore.Remedy + ".",
 		Said:   fmt.Sprintf("a claim takes %d ms", s.SlowStore.ClaimMillis),
 		Since:  s.SlowStore.Since,

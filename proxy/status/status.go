@@ -6,6 +6,7 @@ import (
 	"rabbitonce/dedup/advice"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/request/backlog"
+	"rabbitonce/proxy/internal/request/drops"
 	"rabbitonce/proxy/internal/request/duplicaterun"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/request/repeat"
@@ -95,6 +96,7 @@ type Queue struct {
 	LastRepeatAfterTakeover *time.Time `json:"last_repeat_after_takeover,omitempty"` // nil until a crash may have doubled work
 
 	Repeats repeat.Report `json:"-"` // after other unknown outcomes
+	Drops   drops.Report  `json:"-"` // by the queue's TTL or length limit
 
 	// LastSkippedEmptyBody is nil until hash makes a duplicate of a message without a body.
 	LastSkippedEmptyBody *time.Time `json:"last_skipped_empty_body,omitempty"`

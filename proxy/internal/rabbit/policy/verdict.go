@@ -41,6 +41,8 @@ type Verdict struct {
 	Limits  map[string]Limits // of all these queues
 	Dangers []Danger
 
+	Retention Retention // of the source queue
+
 	reading       *Reading
 	sources       []queueRules // those that may be in force on the source queue
 	awaitsReading bool         // only the first reading can show a dead-letter exchange
@@ -100,6 +102,7 @@ func (v *Verdict) addSource(cfg *config.Queue, known Broker) {
 		}
 	})
 	v.Source = v.Limits[cfg.Name]
+	v.Retention = v.retention()
 
 	// If no argument names a dead-letter exchange, rejects wait for the first reading to show whether a policy does.
 	_, hasTarget := v.DeadLetterTarget()

@@ -18,6 +18,7 @@ import (
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/replicas"
 	"rabbitonce/proxy/internal/request/backlog"
+	"rabbitonce/proxy/internal/request/drops"
 	"rabbitonce/proxy/pipeline/internal/delivery"
 	"rabbitonce/proxy/pipeline/internal/lostconsumer"
 	"rabbitonce/proxy/pipeline/internal/message"
@@ -67,6 +68,7 @@ type SourceOptions struct {
 	Keys      *KeyWatch
 	Lost      *lostconsumer.Tracker
 	Backlog   *backlog.Watch
+	Drops     *drops.Watch
 	Advisor   *Advisor // nil unless DEDUP_MODE=observe
 }
 

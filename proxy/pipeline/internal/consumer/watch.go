@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -42,21 +43,29 @@ func (q *Source) WatchWhileIdle(ctx context.Context) (stop func()) {
 	}
 }
 
-// checkExistence asks the broker whether an idle queue exists, and updates the queue's status.
+// checkExistence asks the broker whether an idle queue exists, and updates the queue's status. The answer has a count
+// too, which shows what a TTL or a length limit does meanwhile.
 func (q *Source) checkExistence(ctx context.Context) {
 	if !q.Loop.Idle() {
 		return
 	}
 
+	var ready, consumers int
 	var queueErr error
 	connectErr := q.Keeper.WithConnection(ctx, func(conn *broker.Connection) {
-		queueErr = broker.CheckQueue(conn, q.Cfg.Name, broker.AccessRead)
+		ready, consumers, queueErr = broker.CountQueue(conn, q.Cfg.Name, broker.AccessRead)
 	})
 	if connectErr != nil || !q.Loop.Idle() { // a session may have begun meanwhile
 		return
 	}
 
-	q.reportExistence(queueErr)
+	if queueErr != nil {
+		q.reportExistence(fmt.Errorf("check queue %s: %w", q.Cfg.Name, queueErr))
+		return
+	}
+
+	q.Drops.NoteCount(ready, consumers)
+	q.reportExistence(nil)
 }
 
 // disprovedByAnswer names the problems of a consumer that are over when the broker answers for its queue.

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"rabbitonce/proxy/internal/dev/kit/world"
 	"rabbitonce/proxy/status"
 )
@@ -67,6 +69,11 @@ var soundSetups = []situation{
 	{name: "an import that is published for 7 minutes", replicas: 1, settings: oneSlot, play: fastImport(7 * time.Minute)},
 	{name: "an import that is published for 8 minutes", replicas: 1, settings: oneSlot, play: fastImport(8 * time.Minute)},
 	{name: "callers that disconnect", replicas: 1, settings: []string{"REPLY_TO=replies.*", "FORWARD_STATUS_DONE=201"}, play: callers},
+	{name: "a TTL that is never reached", arguments: limitedBy("x-message-ttl", 300_000), play: pauseWithinTTL, pauses: true},
+	{
+		name: "a queue of length 1 that is always full", settings: []string{"FORWARD_CONCURRENCY=1", "PREFETCH=1"},
+		arguments: limitedBy("x-max-length", 1), play: alwaysFull, pauses: true,
+	},
 }
 
 // Without the management API, an ordered queue warns at its start that its delivery limit is unchecked.
@@ -185,4 +192,49 @@ func callers(s *scene) {
 		s.pass(time.Second)
 	}
 	s.replicas[0].WantMetric(`rabbitonce_replies_total{result="gone"}`, 15)
+}
+
+const droppedQueue = "dropped"
+
+// limitedBy returns the arguments of a queue that passes what exceeds its limit on to droppedQueue.
+func limitedBy(key string, limit int64) amqp.Table {
+	return amqp.Table{key: limit, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": droppedQueue}
+}
+
+func (s *scene) startWithDroppedQueue() *world.Replica {
+	s.Declare(droppedQueue, nil)
+	s.replicas = append(s.replicas, s.Start("first"))
+	s.pass(time.Second)
+	return s.replicas[0]
+}
+
+// pauseWithinTTL pauses twice under a TTL of 5 minutes: for 4 minutes with traffic, and for longer without any.
+func pauseWithinTTL(s *scene) {
+	replica := s.startWithDroppedQueue()
+
+	replica.SetPaused(true)
+	s.publishSteadily(4*time.Minute, 10*time.Second)
+	replica.SetPaused(false)
+	s.pass(time.Minute)
+
+	replica.SetPaused(true)
+	s.pass(7 * time.Minute)
+	replica.SetPaused(false)
+	s.pass(time.Minute)
+
+	s.WantQueue(droppedQueue, 0, 0)
+}
+
+// alwaysFull publishes a state more often than the service takes one, also during a pause.
+func alwaysFull(s *scene) {
+	s.Handle(world.Always(world.Reply{Status: http.StatusNoContent, Delay: 7 * time.Second}))
+	replica := s.startWithDroppedQueue()
+
+	s.publishSteadily(2*time.Minute, time.Second)
+	replica.SetPaused(true)
+	s.publishSteadily(2*time.Minute, time.Second)
+	replica.SetPaused(false)
+	s.publishSteadily(2*time.Minute, time.Second)
+
+	s.Want("most states were replaced", len(s.Broker.Messages(droppedQueue)) > s.published/2, true)
 }

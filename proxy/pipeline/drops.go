@@ -1,0 +1,58 @@
+package pipeline
+
+import (
+	"context"
+	"slices"
+
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/rabbit/policy"
+	"rabbitonce/proxy/internal/request/brake"
+	"rabbitonce/proxy/internal/request/drops"
+	"rabbitonce/proxy/pipeline/internal/consumer"
+	"rabbitonce/proxy/status"
+)
+
+// newDropWatch returns the part that notices when a stop lets the broker drop messages. Its functions read parts that
+// are built later, and are called only when the queue is complete.
+func (w *wiring) newDropWatch() *drops.Watch {
+	return drops.NewWatch(drops.Options{
+		Retention:     func() policy.Retention { return w.guard.Verdict().Retention },
+		IsHeld:        w.leavesMessagesWaiting,
+		HasDeliveries: func() bool { return w.waits.Count() > 0 },
+		PeerTakesOver: w.peerTakesOver,
+	})
+}
+
+// leavesMessagesWaiting reports whether any cause of queue_paused keeps new messages in the queue.
+func (w *wiring) leavesMessagesWaiting() bool {
+	applies := func(hold consumer.Hold) bool { return hold.Problem() != "" }
+	if w.pause.IsPaused() || slices.ContainsFunc(w.loop.Holds, applies) {
+		return true
+	}
+
+	if state := w.sourceState.Status(); !state.Up {
+		return state.Why != broker.EndQueueMissing.String() // a missing queue has no messages to drop
+	}
+
+	// Under ORDERING, a held retry holds the messages behind it.
+	braking := w.limiter.Holds.State()
+	return braking.Holding && (braking.Level == brake.All || w.cfg.Ordering.Enabled())
+}
+
+// peerTakesOver reports whether a healthy replica gets the messages that this one leaves.
+func (w *wiring) peerTakesOver() bool {
+	holdsMessages := w.waits.Count() > 0 || w.handlers.InFlight.Busy()
+	if holdsMessages && w.guard.Verdict().HasSingleActiveConsumer() { // the others only stand by
+		return false
+	}
+
+	others, known := w.member.OtherConsumers()
+	return known && others.Healthy > 0
+}
+
+// dropFeature runs a drops.Watch as a feature.
+type dropFeature struct{ watch *drops.Watch }
+
+func (f dropFeature) Run(_, drainCtx context.Context) { f.watch.Run(drainCtx) }
+
+func (f dropFeature) AddStatus(s *status.Queue) { s.Drops = f.watch.Report() }

@@ -1,0 +1,141 @@
+package status
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"rabbitonce/proxy/answer"
+	"rabbitonce/proxy/internal/base/format"
+	"rabbitonce/proxy/internal/base/remedy"
+	"rabbitonce/proxy/internal/rabbit/policy"
+	"rabbitonce/proxy/internal/request/drops"
+)
+
+// This file says what a queue's TTL or length limit does to the messages that wait. Package drops finds the stops that
+// may have cost some.
+
+// brokerMayHaveDropped returns a notice during a stop that may have cost messages, and for a while after it.
+func brokerMayHaveDropped(s *Snapshot) *Notice {
+	const shownFor = 15 * time.Minute
+
+	found := s.Drops.Latest
+	if found == nil || time.Since(found.Until) > shownFor {
+		return nil
+	}
+
+	retention := found.Retention
+	var effects []string
+	var advice remedy.Text
+
+	if found.Expired || !retention.RefusesWhenFull {
+		effects = append(effects, "The service does not get a message that the broker has dropped. "+fateOfDropped(retention))
+		advice += s.adviseRecovering(retention) + " "
+	}
+	if found.Filled && retention.RefusesWhenFull {
+		effects = append(effects, "The full queue refused new messages. They are lost, unless their publishers use confirms and resend.")
+		advice += "Look for refusals (nacks) in the publishers' logs, and have those messages published again. "
+	}
+
+	return &Notice{
+		What:      "the broker may have dropped messages",
+		Meanwhile: strings.Join(effects, " ") + " This warning ends 15 minutes after the stop.",
+		Advice:    advice + "If this loss is intended, do nothing.",
+		Said:      describeStop(found),
+	}
+}
+
+func describeStop(found *drops.Finding) string {
+	var causes []string
+	if found.Expired {
+		causes = append(causes, "outlasted its TTL of "+formatTTL(*found.Retention.TTL))
+	}
+	if found.Filled {
+		causes = append(causes, "filled it to its limit of "+format.Plural(*found.Retention.Length, "message"))
+	}
+
+	return fmt.Sprintf("the queue was stopped from %s to %s, which %s", Clock(found.Began), Clock(found.Until), strings.Join(causes, " and "))
+}
+
+// adviseRecovering says how to get back the messages that the broker has dropped.
+func (s *Snapshot) adviseRecovering(r policy.Retention) remedy.Text {
+	const republish = "have the publishers send that time's messages again, with the same IDs. " +
+		"To keep such messages in future, give the queue a dead-letter exchange: `rabbitonce check` says how."
+
+	switch r.Kept {
+	case policy.No:
+		return "When the queue is consumed again, " + republish
+	case policy.Unknown:
+		return "Look for a policy with a dead-letter exchange: " + s.rabbitmqctl("list_policies") + ". " +
+			"If the queue has one, run " + redriveDropped(r, "NAME") + " with the name of the queue behind it. " +
+			"Otherwise " + republish
+	}
+
+	const notAllAtOnce = " If there are many, add a --rate that the service keeps up with, or the broker drops them again."
+	if len(r.KeptIn) == 1 {
+		return "When the queue is consumed again, run " + redriveDropped(r, r.KeptIn[0]) + "." + notAllAtOnce
+	}
+
+	return remedy.Sprintf("Find the queue that is bound to the exchange %q: ", r.Exchange) +
+		s.rabbitmqctl("list_bindings") + ". " +
+		"When the stop is over, run " + redriveDropped(r, "NAME") + " with that queue's name." + notAllAtOnce
+}
+
+// redriveDropped selects by reason, because the same queue can hold rejected messages whose work may be done.
+func redriveDropped(r policy.Retention, from string) remedy.Text {
+	line := "rabbitonce redrive QUEUE --from " + answer.ShellQuote(from)
+	if r.TTL != nil {
+		line += " --reason broker-expired"
+	}
+	if r.HasLengthLimit() && !r.RefusesWhenFull {
+		line += " --reason broker-maxlen"
+	}
+	return remedy.Shell(line)
+}
+
+// describeRetention returns the sentences that end a notice under which messages wait, each after a space.
+// It returns "" for a queue without a known TTL or length limit.
+func describeRetention(r policy.Retention) (text string) {
+	if r.TTL != nil {
+		text += " The queue has a TTL of " + formatTTL(*r.TTL) + ": the broker drops a message that waits for longer."
+	}
+
+	var limits []string
+	if r.Length != nil {
+		limits = append(limits, format.Plural(*r.Length, "message"))
+	}
+	if r.Bytes != nil {
+		limits = append(limits, format.Plural(*r.Bytes, "byte"))
+	}
+
+	if r.HasLengthLimit() {
+		overflow := "drops the oldest message"
+		if r.RefusesWhenFull {
+			overflow = "refuses new messages"
+		}
+		text += " The queue has a limit of " + strings.Join(limits, " and ") + ": when it is full, the broker " + overflow + "."
+	}
+
+	if r.Drops() {
+		text += " " + fateOfDropped(r)
+	}
+	return text
+}
+
+func fateOfDropped(r policy.Retention) string {
+	switch r.Kept {
+	case policy.Yes:
+		return "Dropped messages go to the queue's dead-letter exchange."
+	case policy.No:
+		return "Dropped messages are lost, because no dead-letter exchange keeps them."
+	default:
+		return "Dropped messages are lost, unless a policy gives the queue a dead-letter exchange."
+	}
+}
+
+func formatTTL(ttl time.Duration) string {
+	if ttl < time.Second {
+		return fmt.Sprintf("%d ms", ttl.Milliseconds())
+	}
+	return format.Duration(ttl)
+}
