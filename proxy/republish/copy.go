@@ -22,6 +22,8 @@ const (
 	JobHeader = delayedPrefix + "job"
 	// priorityHeader carries the priority through a wait queue.
 	priorityHeader = delayedPrefix + "priority"
+	// deliveryTimeHeader makes a quorum queue of RabbitMQ 4.4 hide a message until then, in Unix milliseconds.
+	deliveryTimeHeader = "x-opt-delivery-time"
 	// Persistent is the delivery mode of every Copy.
 	Persistent = 2
 )
@@ -47,6 +49,7 @@ func SetByBroker(name string) bool {
 // Copy returns a persistent copy of d for a dead-letter or wait queue, without changing d. What cannot be published as
 // it is gets stashed in headers that start with prefix:
 //   - the exchange, the routing key and the routing headers;
+//   - a delivery time that is still to come, which would hide the copy;
 //   - the expiration, which would delete the copy;
 //   - the user-id, which must be the publisher's own (https://www.rabbitmq.com/docs/validated-user-id).
 func Copy(d *broker.Delivery, prefix string) broker.Publishing {
@@ -62,7 +65,7 @@ func Copy(d *broker.Delivery, prefix string) broker.Publishing {
 }
 
 // baseCopy copies the body, the headers, and the properties that the broker does not act on. It drops the queue's
-// counters, and stashes the routing headers under prefix.
+// counters, and stashes the routing headers and a future delivery time under prefix.
 func baseCopy(d *broker.Delivery, prefix string) broker.Publishing {
 	const spareCapacity = 16 // for the headers that the callers add
 
@@ -72,6 +75,9 @@ func baseCopy(d *broker.Delivery, prefix string) broker.Publishing {
 		delete(headers, name)
 	}
 	stashHeaders(headers, prefix, routingHeaders)
+	if hasFutureDeliveryTime(headers) {
+		stashHeaders(headers, prefix, []string{deliveryTimeHeader})
+	}
 
 	return broker.Publishing{
 		Headers:         headers,
@@ -84,6 +90,17 @@ func baseCopy(d *broker.Delivery, prefix string) broker.Publishing {
 		Timestamp:       d.Timestamp,
 		Type:            d.Type,
 		AppId:           d.AppId,
+	}
+}
+
+func hasFutureDeliveryTime(headers broker.Table) bool {
+	switch due := headers[deliveryTimeHeader].(type) {
+	case int64:
+		return due > time.Now().UnixMilli()
+	case time.Time: // what the broker makes of an AMQP 1.0 timestamp
+		return due.After(time.Now())
+	default:
+		return false
 	}
 }
 
@@ -129,6 +146,7 @@ func RestoreDelayed(d *broker.Delivery) (firstSeen time.Time, ok bool) {
 		delete(d.Headers, name) // drops what the wait queue added
 		renameHeader(d.Headers, stashedName(delayedPrefix, name), name)
 	}
+	renameHeader(d.Headers, stashedName(delayedPrefix, deliveryTimeHeader), deliveryTimeHeader)
 
 	firstSeen, err := time.Parse(time.RFC3339Nano, firstSeenText)
 	return firstSeen, err == nil

@@ -133,12 +133,13 @@ func (l *DeadLetter) restoreOriginal(death broker.Table) *broker.Delivery {
 	return &original
 }
 
-// restoreHeaders gives a dead letter's routing headers their names back, and removes the headers that rabbitonce and
-// the broker added on the way to the dead-letter queue.
+// restoreHeaders gives a dead letter's routing headers and delivery time their names back, and removes the headers that
+// rabbitonce and the broker added on the way to the dead-letter queue.
 func restoreHeaders(headers broker.Table) {
 	for _, name := range routingHeaders {
 		renameHeader(headers, stashedName(HeaderPrefix, name), name)
 	}
+	renameHeader(headers, stashedName(HeaderPrefix, deliveryTimeHeader), deliveryTimeHeader)
 
 	for _, name := range DeadLetterHeaders {
 		delete(headers, HeaderPrefix+name)

@@ -247,6 +247,9 @@ func TestTrueDuplicatesAreSkippedWhateverTheirWay(t *testing.T) {
 		"the default exchange": func(s *topicShop) { s.PublishTo(world.Queue, order) },
 		"a delay queue":        func(s *topicShop) { s.Broker.Send("delay", "later", order) },
 		"x-delay":              func(s *topicShop) { s.send("retry", withHeaders(amqp.Table{"x-delay": int32(-5000)})) },
+		"a delivery time": func(s *topicShop) {
+			s.send("retry", withHeaders(amqp.Table{"x-opt-delivery-time": int64(5000)}))
+		},
 		"Spring's recoverer": func(s *topicShop) {
 			s.send("error.order.paid", withHeaders(amqp.Table{"x-original-routingKey": "order.paid"}))
 		},
