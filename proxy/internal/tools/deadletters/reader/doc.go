@@ -10,7 +10,8 @@
 //
 // A copy keeps the body, properties and headers, except for three values that move into headers (move.go): a user-id that
 // the broker refuses from this user, a CC that would route the copy elsewhere, and a priority that would keep a long pass
-// from getting past the copy. Only the broker's own dead letters still have the first two.
+// from getting past the copy. Only the broker's own dead letters still have the first two. A future delivery time is
+// treated like a CC.
 //
 // One goroutine owns the state of a pass and waits for its publishes. Packages redrive and deadletters have the tests.
 //

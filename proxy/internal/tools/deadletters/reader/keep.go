@@ -135,13 +135,9 @@ func (p *Pass) keep(publishCtx context.Context, deadLetters ...republish.DeadLet
 			}
 		}
 
-		// A large dead letter gets a batch of its own, because the broker may refuse its size.
-		if !p.toMove.fits(dead, MaxBatchBytes) {
-			if err := p.moveToEnd(publishCtx); err != nil {
-				return err
-			}
+		if err := p.addToMove(publishCtx, dead); err != nil {
+			return err
 		}
-		p.toMove.add(dead)
 	}
 
 	// The first move does not wait for a full batch. If the broker refuses moves, the pass then ends before it has

@@ -46,6 +46,33 @@ func (p *Pass) moveToEnd(publishCtx context.Context) error {
 	return nil
 }
 
+// moveAgain replaces held copies by new ones, which the pass can hold for longer.
+func (p *Pass) moveAgain(publishCtx context.Context, copies []republish.DeadLetter) error {
+	if len(copies) == 0 {
+		return nil
+	}
+
+	for _, dead := range copies {
+		if err := p.addToMove(publishCtx, dead); err != nil {
+			return err
+		}
+	}
+	return p.moveToEnd(publishCtx)
+}
+
+// addToMove adds a dead letter to the next batch. A large one gets a batch of its own, because the broker may refuse its
+// size.
+func (p *Pass) addToMove(publishCtx context.Context, dead republish.DeadLetter) error {
+	if !p.toMove.fits(dead, MaxBatchBytes) {
+		if err := p.moveToEnd(publishCtx); err != nil {
+			return err
+		}
+	}
+
+	p.toMove.add(dead)
+	return nil
+}
+
 // prepareCopies returns the copies of a batch, once the broker has no alarm. A copy that is sent during an alarm cannot
 // be taken back: the broker may still accept it after an interrupt has returned the original.
 func (p *Pass) prepareCopies(publishCtx context.Context, batch []republish.DeadLetter) ([]broker.Publishing, error) {
@@ -100,8 +127,11 @@ func (p *Pass) copyOf(dead republish.DeadLetter) broker.Publishing {
 
 	message := republish.DeadLetter{Delivery: &toStash}.Moved()
 	message.UserId = user
-	if !p.stashesPriority {
-		broker.SetPriority(&message, broker.PriorityOf(dead.Delivery))
+
+	priority := broker.PriorityOf(dead.Delivery)
+	if toStash.Priority > 0 {
+		priority = new(uint8(0)) // the lowest rank in every queue, which none is not
 	}
+	broker.SetPriority(&message, priority)
 	return message
 }

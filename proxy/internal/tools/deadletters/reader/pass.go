@@ -52,6 +52,7 @@ type Pass struct {
 	hasNoDeliveryLimit func() bool // asks the management API at the first call; nil if there is no broker to ask
 
 	heldArrivals int // read, but not counted in LookedAt
+	overtaken    int // arrivals that are counted in LookedAt, in place of older dead letters
 	selected     int // dead letters that count towards Plan.Limit
 	unacked      int // deliveries that the pass has received and not acknowledged
 	bytesRead    int64

@@ -92,6 +92,10 @@ func (p *Pass) readQueue(readCtx, publishCtx context.Context) error {
 		}
 	}
 
+	if p.overtaken > 0 && !p.LimitReached() {
+		return fmt.Errorf("up to %d dead letter(s) were not read, because new ones with a higher priority took their place",
+			p.overtaken)
+	}
 	return nil
 }
 
@@ -105,6 +109,14 @@ func (p *Pass) prepareRead(readCtx, publishCtx context.Context, remaining int) e
 
 	expired := p.held.takeExpired()
 	if err := p.keep(publishCtx, expired...); err != nil {
+		return err
+	}
+
+	expiredCopies, err := p.copies.takeExpired()
+	if err != nil {
+		return err
+	}
+	if err := p.moveAgain(publishCtx, expiredCopies); err != nil {
 		return err
 	}
 
@@ -161,6 +173,9 @@ func (p *Pass) skipArrival(publishCtx context.Context, dead republish.DeadLetter
 
 	// A moved dead letter may be read again. Counting it makes sure that the pass ends.
 	p.countLookedAt()
+	if !dead.DeadAt.After(time.Now()) { // otherwise it may be one of those that the queue had at the start
+		p.overtaken++
+	}
 	return p.skip(publishCtx, dead)
 }
 
