@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -30,12 +31,20 @@ var errURL = errors.New("is not a valid URL like amqp://user:password@host:5672/
 	"percent-encode special characters in the user name, password and vhost, " +
 	"or use RABBITMQ_USERNAME and RABBITMQ_PASSWORD, which are taken as they are")
 
+// nextURL matches where a second URL begins, in a list as other clients take it.
+var nextURL = regexp.MustCompile(`[,;\s]amqps?://`)
+
 // ParseBrokerURL parses an AMQP URL (https://www.rabbitmq.com/docs/uri-spec) that may list several hosts,
 // comma-separated.
 func ParseBrokerURL(raw string) ([]Endpoint, error) {
 	scheme, rest, ok := strings.Cut(raw, "://")
 	if !ok || defaultPorts[scheme] == "" {
 		return nil, errors.New("must begin with amqp:// or amqps://")
+	}
+
+	if nextURL.MatchString(rest) {
+		return nil, errors.New("lists several URLs: write one URL with several hosts, " +
+			"like amqp://user:password@one:5672,two:5672/vhost")
 	}
 
 	authority, path := splitAuthority(rest)

@@ -71,6 +71,9 @@ func TestEveryMistakeIsNamed(t *testing.T) {
 		tls + "RABBITMQ_TLS_CERT_FILE=/dev/null":                                       "RABBITMQ_TLS_CERT_FILE...RABBITMQ_TLS_KEY_FILE",
 		tls + "RABBITMQ_TLS_KEY_FILE=/dev/null":                                        "RABBITMQ_TLS_KEY_FILE...RABBITMQ_TLS_CERT_FILE",
 
+		"RABBITMQ_URL=amqp://a:5672,amqp://b:5672":                  "RABBITMQ_URL: lists several URLs...one:5672,two:5672",
+		"RABBITMQ_URL=amqps://u:hunter2@a/v; amqps://u:hunter2@b/v": "RABBITMQ_URL: lists several URLs",
+
 		"ADMIN_ADDR=:8086":                "ADMIN_ADDR: :8086 can be reached from other machines: set ADMIN_TOKEN",
 		"ADMIN_ADDR=[::]:8086":            "ADMIN_ADDR: [::]:8086 can be reached",
 		"ADMIN_ADDR=pod.example.com:8086": "ADMIN_ADDR: pod.example.com:8086 can be reached",
@@ -117,6 +120,9 @@ func TestStrayVariablesAreWarnedOf(t *testing.T) {
 		"FORWARD_ON_UNKOWN=1": "did you mean FORWARD_ON_UNKNOWN?", "QUEUE_ORDERS_PREFECTH=1": "did you mean PREFETCH?", "REDIS_SOMETHING=1": "misspelt, or",
 		"QUEUE_ORDER_FORWARD_URL=1": "did you mean QUEUE_ORDERS_FORWARD_URL?", "QUEUE_PORTAL_PREFETCH=1": "", "RABBITONCE_QUEUE=1": "",
 		"RABBITMQ_VHOST=shop": "in RABBITMQ_URL", "REDIS_PORT=6380": "in REDIS_URL", "DEADLETTER_QUEUE=dead # for all": "comment",
+		"RABBITMQ_USER=shop": "did you mean RABBITMQ_USERNAME?", "RABBITMQ_DEFAULT_PASS=hunter2": "did you mean RABBITMQ_PASSWORD?",
+		"REDIS_PASS_FILE=/run/secrets/redis": "did you mean REDIS_PASSWORD_FILE?", "RABBITMQ_QUEUE=orders": "did you mean QUEUES?",
+		"RABBITMQ_PREFETCH_COUNT=8": "did you mean PREFETCH?", "RABBITMQ_DSN=x": "in RABBITMQ_URL",
 		"DEDUP_RETENTIONS=1": "", "RABBITMQ_ULR=1": "", "RETRY_ATTEMPTS=1": "", "REDIS_PASSWRD=hunter2": "", "SHUTDOWN_GRACE_PERIOD=1": "",
 	} {
 		name, _, _ := strings.Cut(setting, "=")

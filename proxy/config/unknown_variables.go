@@ -23,13 +23,31 @@ var (
 
 	// urlPart matches names such as REDIS_HOST, whose value belongs in a URL setting.
 	urlPart = regexp.MustCompile(
-		`^(RABBITMQ|REDIS|FORWARD)_(HOST|HOSTNAME|PORT|VHOST|VIRTUAL_HOST|DB|DATABASE|PATH|SSL|TLS|URI)$`)
+		`^(RABBITMQ|REDIS|FORWARD)_(HOST|HOSTNAME|PORT|(DEFAULT_)?VHOST|VIRTUAL_HOST|DB|DATABASE|PATH|SSL|TLS|URI|DSN)$`)
 )
 
 var exampleURLs = map[string]string{
 	"RABBITMQ": "amqp(s)://host:5672/vhost",
 	"REDIS":    "redis(s)://host:6379/0",
 	"FORWARD":  "http(s)://host:8080/path",
+}
+
+// ourNames has our setting for each name that other programs commonly use for it.
+var ourNames = map[string]string{
+	"RABBITMQ_USER":           "RABBITMQ_USERNAME",
+	"RABBITMQ_DEFAULT_USER":   "RABBITMQ_USERNAME",
+	"RABBITMQ_LOGIN":          "RABBITMQ_USERNAME",
+	"RABBITMQ_PASS":           "RABBITMQ_PASSWORD",
+	"RABBITMQ_DEFAULT_PASS":   "RABBITMQ_PASSWORD",
+	"RABBITMQ_QUEUE":          "QUEUES",
+	"RABBITMQ_QUEUES":         "QUEUES",
+	"RABBITMQ_QUEUE_NAME":     "QUEUES",
+	"QUEUE_NAME":              "QUEUES",
+	"RABBITMQ_PREFETCH":       "PREFETCH",
+	"RABBITMQ_PREFETCH_COUNT": "PREFETCH",
+	"REDIS_USER":              "REDIS_USERNAME",
+	"REDIS_PASS":              "REDIS_PASSWORD",
+	"REDIS_AUTH":              "REDIS_PASSWORD",
 }
 
 // checkUnknownVariables warns of names that are probably misspelt, and refuses a process-wide setting with a queue's
@@ -91,6 +109,11 @@ func suggestName(name string, known map[string]reflect.Type, queuePrefixes []str
 	if match := urlPart.FindStringSubmatch(name); match != nil {
 		component := match[1]
 		return fmt.Sprintf(": write it in %s_URL, like %s", component, exampleURLs[component])
+	}
+
+	withoutFile := strings.TrimSuffix(name, "_FILE")
+	if ours, isCommon := ourNames[withoutFile]; isCommon {
+		return ": did you mean " + strings.Replace(name, withoutFile, ours, 1) + "?"
 	}
 
 	candidates := slices.Collect(maps.Keys(known))
