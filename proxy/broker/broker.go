@@ -58,6 +58,8 @@ type Broker struct {
 	window  prefetchWindow
 	atLimit func(context.Context) // called when the limit of connections refuses a dial; may be nil
 
+	sources []string // all of QUEUES
+
 	queue    string // as the broker's errors name it
 	pool     *Pool  // nil if the Broker comes from New
 	slot     *poolSlot
@@ -77,6 +79,7 @@ func New(cfg *config.Config) *Broker {
 		origin:   originOf(cfg),
 		connect:  cfg.BrokerDialer(),
 		demoted:  cfg.DemotedHosts(),
+		sources:  cfg.QueueNames,
 		callLock: make(wait.Semaphore, 1),
 	}
 	b.slot = newPoolSlot(b, forConsuming)

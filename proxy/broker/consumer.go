@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/proxy/broker/internal/bodies"
 	"rabbitonce/proxy/broker/internal/wire"
+	"rabbitonce/proxy/internal/base/queuelist"
 )
 
 const consumerTag = "rabbitonce"
@@ -47,7 +48,7 @@ func (b *Broker) Consume(ctx context.Context, queue string, prefetch int) (*Cons
 	var consumer *Consumer
 	var startErr error
 	start := func(handle *connHandle) {
-		consumer, startErr = startConsumer(ctx, handle, queue, &b.window, b.Declare)
+		consumer, startErr = b.startConsumer(ctx, handle, queue)
 	}
 	undo := func() {
 		if consumer != nil {
@@ -61,16 +62,14 @@ func (b *Broker) Consume(ctx context.Context, queue string, prefetch int) (*Cons
 	return consumer, b.Advise(startErr)
 }
 
-// startConsumer opens a channel and consumes the queue. It declares a missing queue, unless declareArguments is nil.
-func startConsumer(
-	ctx context.Context, handle *connHandle, queue string, window *prefetchWindow, declareArguments Table,
-) (*Consumer, error) {
+// startConsumer opens a channel and consumes the queue. It declares a missing queue, unless b.Declare is nil.
+func (b *Broker) startConsumer(ctx context.Context, handle *connHandle, queue string) (*Consumer, error) {
 	conn := handle.conn.Connection
 
 	ready, err := countReady(conn, queue, AccessRead)
-	mustDeclare := declareArguments != nil && EndReasonOf(err) == EndQueueMissing
+	mustDeclare := b.Declare != nil && EndReasonOf(err) == EndQueueMissing
 	if mustDeclare {
-		err = DeclareQueue(conn, sourceQueue(queue, declareArguments))
+		err = b.declareSource(conn, queue)
 	}
 	if err != nil {
 		return nil, err
@@ -79,7 +78,7 @@ func startConsumer(
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	window.noteBacklog(ready)
+	b.window.noteBacklog(ready)
 
 	ch, err := conn.Channel()
 	if err != nil {
@@ -93,7 +92,7 @@ func startConsumer(
 		pooled:    handle.conn,
 		ch:        ch,
 		queue:     queue,
-		window:    window,
+		window:    &b.window,
 		tagPrefix: handle.tagPrefix,
 		tag:       handle.tagPrefix + handle.conn.tagSuffix,
 		cancelled: ch.NotifyCancel(make(chan string, 1)),
@@ -104,6 +103,18 @@ func startConsumer(
 		return nil, err
 	}
 	return consumer, nil
+}
+
+// declareSource declares a missing queue, unless its name is one half of an existing queue's. The half would stay
+// empty and look sound, while the messages wait in the other queue.
+func (b *Broker) declareSource(conn *Connection, queue string) error {
+	exists := func(name string) bool { return CheckQueue(conn, name, AccessRead) == nil }
+	if split, found := queuelist.FindSplit(b.sources, queue, exists); found {
+		cause := fmt.Errorf("there is no queue %s, and it is not declared: %s", queue, split.Problem())
+		return &Error{reason: EndQueueMissing, err: cause, hint: split.Remedy()}
+	}
+
+	return DeclareQueue(conn, sourceQueue(queue, b.Declare))
 }
 
 // Subscribe starts a new consumer on the channel after Cancel, and replaces Deliveries. Earlier deliveries stay valid

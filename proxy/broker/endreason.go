@@ -56,7 +56,8 @@ var endReasons = [...]EndDescription{
 		Meanwhile: "Messages published to this queue now are lost: the broker drops what it cannot route, and still confirms it. " +
 			"Consuming resumes as soon as the queue exists.",
 		hint: "messages published to it are lost while it or its bindings are missing; " +
-			"waiting until the queue exists; check QUEUES and the vhost in RABBITMQ_URL, or set RABBITMQ_DECLARE=true",
+			"waiting until the queue exists; check QUEUES and the vhost in RABBITMQ_URL " +
+			"(for a name with a comma, QUEUES must be a JSON list), or set RABBITMQ_DECLARE=true",
 	},
 	endQueueDown: {
 		name:   "queue-down",

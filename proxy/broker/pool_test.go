@@ -157,7 +157,7 @@ func deliverTable(t *testing.T, table string, undecodable bool) {
 	must.Succeed(t, err)
 	defer Disconnect(plain)
 	alone := &connHandle{conn: &pooledConn{Connection: plain}, tagPrefix: consumerTag}
-	if _, arrived := deliver(startConsumer(t.Context(), alone, b.queue, &b.window, nil)); arrived == undecodable {
+	if _, arrived := deliver(b.startConsumer(t.Context(), alone, b.queue)); arrived == undecodable {
 		t.Errorf("with the library alone: arrived %v", arrived)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/queuelist"
 	"rabbitonce/proxy/internal/tools/adminclient"
 	"rabbitonce/proxy/internal/tools/charset"
 	"rabbitonce/proxy/internal/tools/host"
@@ -167,7 +168,7 @@ func checkConfig(cfg *config.Config, problems []string) (findings []finding) {
 	const subject = findingSubject("configuration")
 
 	if len(problems) == 0 {
-		queues := cmp.Or(strings.Join(cfg.QueueNames, ", "), "only publishing")
+		queues := cmp.Or(queuelist.Format(cfg.QueueNames...), "only publishing")
 		findings = append(findings, subject.ok("%d queue(s): %s", len(cfg.Queues), queues))
 	}
 

@@ -9,6 +9,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/base/manual"
+	"rabbitonce/proxy/internal/base/queuelist"
 	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/rabbit/members"
 	"rabbitonce/proxy/internal/rabbit/policy"
@@ -61,6 +62,9 @@ func (c *queueCheck) checkSource() []finding {
 
 	messages, consumers, err := broker.CountQueue(c.conn, name, broker.AccessRead)
 	if broker.EndReasonOf(err) == broker.EndQueueMissing {
+		if split, found := c.findSplit(); found {
+			return []finding{subject.fail("there is no such queue; "+split.Problem(), split.Remedy())}
+		}
 		return c.checkMissingSource(subject, err)
 	}
 	if err != nil {
@@ -89,7 +93,26 @@ func (c *queueCheck) checkSource() []finding {
 		summary.Message += ", " + declaration.String()
 		details = c.checkSettings(subject, declaration)
 	}
-	return slices.Concat([]finding{summary}, details, adviseOtherConsumers(subject, name, consumers))
+	return slices.Concat([]finding{summary}, details, c.warnOfDeclaredHalf(subject), adviseOtherConsumers(subject, name, consumers))
+}
+
+// findSplit looks on the broker for a queue with a comma in its name, of which the source queue's name is one half.
+func (c *queueCheck) findSplit() (queuelist.Split, bool) {
+	exists := func(queue string) bool { return broker.CheckQueue(c.conn, queue, broker.AccessRead) == nil }
+	return queuelist.FindSplit(c.cfg.QueueNames, c.queue.Name, exists)
+}
+
+// warnOfDeclaredHalf warns if the source queue may exist only because RABBITMQ_DECLARE has created half of a name.
+func (c *queueCheck) warnOfDeclaredHalf(subject findingSubject) []finding {
+	if !c.cfg.RabbitMQDeclare {
+		return nil
+	}
+
+	split, found := c.findSplit()
+	if !found {
+		return nil
+	}
+	return []finding{subject.warn(split.Problem(), split.Remedy())}
 }
 
 // adviseOtherConsumers explains, if a queue has consumers, how a message has changed when it returns to the queue. The

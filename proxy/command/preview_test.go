@@ -47,6 +47,15 @@ func TestPreviewPrintsTheBodyWithItsPropertiesAndListsNulls(t *testing.T) {
 	must.Contain(t, asJSON, `"body":`, `"null_paths":`, `"/7/a~1b"`)
 }
 
+func TestPreviewTakesAQueueWithACommaInItsName(t *testing.T) {
+	file := writeFile(t, filepath.Join(t.TempDir(), "order.json"), "{}")
+	args := []string{"preview", "Shop.OrderPlaced, Shop_billing", file}
+
+	var stdout, stderr strings.Builder
+	Execute(t.Context(), "test", args, []string{`FORWARD_BODY=jq:[$queue]`}, &stdout, &stderr)
+	must.Equal(t, "the body", `["Shop.OrderPlaced, Shop_billing"]`, strings.TrimSpace(stdout.String()))
+}
+
 func TestPreviewSaysThatNoBodyIsConfigured(t *testing.T) {
 	code, body, notes := previewWithOnly(t, `{"n":1}`, nil)
 

@@ -2,26 +2,30 @@ package config
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"rabbitonce/proxy/internal/base/queuelist"
 )
 
-// Names is a comma-separated list of distinct queue names.
+// Names is a list of distinct queue names: comma-separated, or a JSON list.
 type Names []string
 
-// List returns the names, comma-separated, or "not set" if there are none.
-func (n Names) List() string { return cmp.Or(strings.Join(n, ", "), "not set") }
+// List returns the names as QUEUES takes them, or "not set" if there are none.
+func (n Names) List() string { return cmp.Or(queuelist.Format(n...), "not set") }
+
+const writeJSONList = `write a JSON list, like QUEUES='["Shop.OrderPlaced, Shop_billing", "orders"]'`
 
 // EnvDecode implements envconfig's decoder.
 func (n *Names) EnvDecode(value string) error {
 	*n = nil
-	for part := range strings.SplitSeq(value, ",") {
-		name := strings.TrimSpace(part)
+	for _, name := range queuelist.Parse(value) {
 		switch {
 		case name == "":
-			continue
+			return errors.New("the list has an empty name: remove it")
 		case !utf8.ValidString(name):
 			return fmt.Errorf("%q is not UTF-8, as a queue name must be", name)
 		case hasLineBreak(name):
@@ -29,7 +33,7 @@ func (n *Names) EnvDecode(value string) error {
 		case len(name) > maxQueueName:
 			return fmt.Errorf("a queue name has at most %d bytes", maxQueueName)
 		case slices.Contains(*n, name):
-			return fmt.Errorf("%q is listed twice", name)
+			return fmt.Errorf("%q is listed twice: remove one. If it is only a part of a name with a comma, %s", name, writeJSONList)
 		}
 		*n = append(*n, name)
 	}
@@ -47,17 +51,26 @@ func likelyMeant(name string) string {
 	return strings.Join(names, ",")
 }
 
-// isSuspiciousName reports whether a queue name looks like a mistake and QUEUES_VERBATIM does not confirm it.
+// isSuspiciousName reports whether a queue name looks like a mistake, and neither QUEUES_VERBATIM nor a JSON list
+// confirms it.
 func (c *Config) isSuspiciousName(name string) bool {
-	return !c.QueuesVerbatim && likelyMeant(name) != name
+	return !c.QueuesVerbatim && !c.queuesInJSON && likelyMeant(name) != name
 }
 
 // Declares reports whether a source queue is declared if it is missing. A name that may be a mistake needs
 // QUEUES_VERBATIM.
 func (c *Config) Declares(queue string) bool { return c.RabbitMQDeclare && !c.isSuspiciousName(queue) }
 
-// checkSourceNames warns of names in QUEUES that may be mistakes.
+// checkSourceNames notes the form of QUEUES, and warns of names in it that may be mistakes.
 func (c *Config) checkSourceNames(env *environment) {
+	value, _ := env.Lookup("QUEUES")
+	c.queuesInJSON = queuelist.IsJSON(value)
+
+	if queuelist.IsDamagedJSON(value) && !c.QueuesVerbatim {
+		env.warn("QUEUES", "the value is no JSON list, so it names the queues %q: %s. "+
+			"If the queues really have these names, set QUEUES_VERBATIM=true", []string(c.QueueNames), writeJSONList)
+	}
+
 	remedy := "If the queue really has this name, set QUEUES_VERBATIM=true"
 	if c.RabbitMQDeclare {
 		remedy += "; until then it is consumed if it exists, but not declared"

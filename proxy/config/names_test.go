@@ -4,15 +4,18 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"unicode"
 	"unicode/utf8"
 
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/queuelist"
 	"rabbitonce/proxy/internal/dev/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // FuzzQueueNames checks that the broker and a metric's label can carry every name that is accepted.
 func FuzzQueueNames(f *testing.F) {
-	for _, seed := range []string{"a,\r\nb\n", "a b", "a;b", "a # b", "a\nb", "\xff", "\ufeffa", `""`} {
+	for _, seed := range []string{"a,\r\nb\n", "a b", "a;b", "a # b", "a\nb", "\xff", "\ufeffa", `""`, `["a, b"]`, `["a\r"]`} {
 		f.Add(seed, false)
 		f.Add(seed, true)
 	}
@@ -21,8 +24,10 @@ func FuzzQueueNames(f *testing.F) {
 		if err != nil {
 			return
 		}
+		trimmed := strings.TrimFunc(value, func(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' })
+		isExact := verbatim || queuelist.IsJSON(trimmed)
 		for _, name := range cfg.QueueNames {
-			if !utf8.ValidString(name) || strings.ContainsAny(name, "\r\n") || !verbatim && cfg.Declares(name) && strings.ContainsAny(name, " \t;#") {
+			if !utf8.ValidString(name) || strings.ContainsAny(name, "\r\n") || !isExact && cfg.Declares(name) && strings.ContainsAny(name, " \t;#") {
 				t.Errorf("%q is accepted", name)
 			}
 		}
@@ -45,5 +50,51 @@ func TestKeyPartsAreNotTrimmed(t *testing.T) {
 	cfg := configtest.Load(t, configtest.Env("DEDUP_PREFIX=shop\n", "QUEUE_ORDERS_DEDUP_CONSUMER=billing "))
 	if d := cfg.Queues[0].Dedup; d.Prefix != "shop\n" || d.Consumer != "billing " || len(cfg.Warnings) != 2 {
 		t.Errorf("prefix %q, consumer %q, warnings %q", d.Prefix, d.Consumer, cfg.Warnings)
+	}
+}
+
+func TestQueuesMayBeAJSONList(t *testing.T) {
+	for value, want := range map[string]config.Names{
+		`["Shop.OrderPlaced, Shop_billing"]`:    {"Shop.OrderPlaced, Shop_billing"},
+		"[\n  \"orders\",\n  \"a; b # c\"\n]\n": {"orders", "a; b # c"},
+		`["[\"orders\"]", "caf\u00e9"]`:         {`["orders"]`, "café"},
+
+		`orders, bills`: {"orders", "bills"},
+		`[eu],[us]`:     {"[eu]", "[us]"},
+		`[1]`:           {"[1]"},
+		`[]`:            {"[]"},
+		`[null]`:        {"[null]"},
+	} {
+		cfg := configtest.Load(t, configtest.Env("QUEUES="+value, "RABBITMQ_DECLARE=true"))
+		must.Equal(t, value, want, cfg.QueueNames)
+		must.Equal(t, "the warnings of "+value, "", strings.Join(cfg.Warnings, "\n"))
+
+		for _, name := range want {
+			must.Equal(t, name+" is declared", true, cfg.Declares(name))
+		}
+	}
+}
+
+func TestADamagedJSONListCausesAWarning(t *testing.T) {
+	for _, value := range []string{`["a", "b"`, `["a",]`, `['a']`, `[Shop.OrderPlaced, Shop_billing]`, `["a"],`} {
+		cfg := configtest.Load(t, configtest.Env("QUEUES="+value))
+		must.Contain(t, strings.Join(cfg.Warnings, "\n"), "is no JSON list")
+
+		cfg = configtest.Load(t, configtest.Env("QUEUES="+value, "QUEUES_VERBATIM=true"))
+		must.Equal(t, "the warnings with QUEUES_VERBATIM", "", strings.Join(cfg.Warnings, "\n"))
+	}
+}
+
+func TestMistakesInAListOfQueues(t *testing.T) {
+	for value, want := range map[string]string{
+		`["a", ""]`:     "empty name",
+		`["a", "a"]`:    "listed twice",
+		`["a\nb"]`:      "line break",
+		"[\"caf\xe9\"]": "not UTF-8",
+
+		"Shop.Placed, Shop_billing, Shop.Paid, Shop_billing": "JSON list",
+	} {
+		_, err := config.Load(configtest.Env("QUEUES="+value), "test")
+		must.Contain(t, fmt.Sprint(err), "QUEUES: ", want)
 	}
 }

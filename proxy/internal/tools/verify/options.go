@@ -13,6 +13,7 @@ import (
 	"rabbitonce/dedup/database"
 	"rabbitonce/dedup/secure"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/base/queuelist"
 	"rabbitonce/proxy/internal/request/proxyprobe"
 	"rabbitonce/proxy/internal/tools/charset"
 	"rabbitonce/proxy/internal/tools/verify/testdb"
@@ -114,9 +115,8 @@ func (o Options) variable(name string) string {
 
 // queueName returns --queue, or else the first of QUEUES.
 func (o Options) queueName() string {
-	queues := cmp.Or(o.variable("RABBITONCE_QUEUES"), o.variable("QUEUES"))
-	first, _, _ := strings.Cut(queues, ",")
-	return cmp.Or(o.Queue, strings.TrimSpace(first), defaultQueue)
+	queues := queuelist.Parse(cmp.Or(o.variable("RABBITONCE_QUEUES"), o.variable("QUEUES")))
+	return cmp.Or(o.Queue, cmp.Or(queues...), defaultQueue)
 }
 
 var (
@@ -130,7 +130,7 @@ var (
 func (o Options) queueSettings(flag, url string) (config.Queue, error) {
 	// Package config requires a broker and a store. Neither is used.
 	environ := []string{
-		"RABBITMQ_URL=amqp://unused.invalid", "DEDUP_STORE=memory", "QUEUES=" + o.queueName(), "FORWARD_URL=" + url,
+		"RABBITMQ_URL=amqp://unused.invalid", "DEDUP_STORE=memory", "QUEUES=" + queuelist.Format(o.queueName()), "FORWARD_URL=" + url,
 	}
 	for _, variable := range o.Environ {
 		if requestSetting.MatchString(variable) && !addressSetting.MatchString(variable) {
