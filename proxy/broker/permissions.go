@@ -32,19 +32,21 @@ func AccessToDeclare(arguments Table) Access {
 
 // Grants lists, for each permission, the queues and exchanges on which the process needs it.
 type Grants struct {
-	configure        []string
-	write            []string
-	read             []string
-	deadLetterQueues []string // only redrive reads them
+	configure []string
+	write     []string
+	read      []string
+
+	sources []string        // the queues of QUEUES
+	derived map[string]bool // the names above that are a source queue's, also with .dead or .wait added
 
 	exchanges []string // the names above that may be topic exchanges
 	byToken   bool     // the permissions come from the scopes of a token
 }
 
-// NeededGrants returns the permissions for consuming, binding, publishing, and declaring every queue that the process
-// may declare.
+// NeededGrants returns the permissions for the process and the commands: for consuming, binding, publishing, declaring
+// queues, seeing their arguments, and reading dead letters.
 func NeededGrants(cfg *config.Config) Grants {
-	grants := Grants{byToken: logsInByToken(cfg)}
+	grants := Grants{sources: cfg.QueueNames, derived: map[string]bool{}, byToken: logsInByToken(cfg)}
 
 	if !cfg.PublishesOnly() {
 		grants.write = []string{config.DefaultExchange} // for retries and dead letters
@@ -55,10 +57,7 @@ func NeededGrants(cfg *config.Config) Grants {
 	}
 
 	for _, queue := range cfg.Queues {
-		grants.read = append(grants.read, queue.Name)
-		if cfg.Declares(queue.Name) {
-			grants.configure = append(grants.configure, queue.Name)
-		}
+		grants.addQueue(queue.Name, queue.Name) // configure shows its arguments, such as a TTL
 
 		for _, binding := range queue.Bind {
 			grants.write = append(grants.write, queue.Name)
@@ -67,33 +66,66 @@ func NeededGrants(cfg *config.Config) Grants {
 		}
 
 		if queue.DeadLetterQueue != "" { // there is none with DEADLETTER_MODE=reject
-			grants.configure = append(grants.configure, queue.DeadLetterQueue)
-			grants.deadLetterQueues = append(grants.deadLetterQueues, queue.DeadLetterQueue)
+			grants.addQueue(queue.Name, queue.DeadLetterQueue)
+			grants.addQueue(queue.Name, queue.DeadLetterQueue+readersSuffix)
 		}
 
 		for _, wait := range WaitQueues(&queue) {
-			grants.configure = append(grants.configure, wait.Queue)
-			grants.read = append(grants.read, wait.Queue) // needed to declare a queue with a dead-letter exchange
+			grants.addQueue(queue.Name, wait.Queue) // read is needed to declare a queue with a dead-letter exchange
 		}
 	}
 
 	return grants
 }
 
-// Redriving returns a copy of g that may also read all configured dead-letter queues and the queue named from.
+// addQueue grants configure and read on a queue that belongs to a source queue.
+func (g *Grants) addQueue(source, name string) {
+	g.configure = append(g.configure, name)
+	g.read = append(g.read, name)
+
+	if name == source || strings.HasPrefix(name, source+".dead") || strings.HasPrefix(name, source+".wait.") {
+		g.derived[name] = true
+	}
+}
+
+// Redriving returns a copy of g that may also read the queue named from.
 func (g Grants) Redriving(from string) Grants {
-	g.read = slices.Concat(g.read, g.deadLetterQueues, []string{from})
+	g.read = slices.Concat(g.read, []string{from})
 	return g
 }
 
 // Command returns the rabbitmqctl command that grants everything in g.
 func (g Grants) Command(vhost, user string) string {
 	command := "rabbitmqctl set_permissions -p"
-	for _, arg := range []string{vhost, user, Pattern(g.configure), Pattern(g.write), Pattern(g.read)} {
+	for _, arg := range append([]string{vhost, user}, g.patterns()...) {
 		command += " " + answer.ShellQuote(arg)
 	}
 	return command
 }
+
+// patterns returns those for configure, write and read.
+func (g Grants) patterns() []string {
+	return []string{g.shortPattern(g.configure), Pattern(g.write), g.shortPattern(g.read)}
+}
+
+// shortPattern matches these names, with one wildcard for all wait queues and one for dead letters. Unlike a list,
+// it stays right when RETRY_BACKOFF changes, and stays below maxPatternLength for many more queues.
+func (g Grants) shortPattern(names []string) string {
+	if len(g.sources) == 0 {
+		return Pattern(names)
+	}
+
+	pattern := "^" + anyOf(g.sources) + `(\.dead.*|\.wait\..*)?$`
+
+	others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return g.derived[name] })
+	if len(others) > 0 {
+		pattern += "|" + Pattern(others)
+	}
+	return pattern
+}
+
+// maxPatternLength is the limit in bytes since RabbitMQ 4.3.2 (rabbit_re).
+const maxPatternLength = 1024
 
 // Remedy returns Command, preceded by a warning that the command replaces the user's current permissions. The operator
 // has to merge those, because no AMQP client can read them. Empty patterns must be left out: alone they grant nothing,
@@ -106,8 +138,15 @@ func (g Grants) Remedy(vhost, user string) string {
 			strings.Join(g.scopes(vhost), " ")
 	}
 
-	return "(this replaces the user's permissions in the vhost: if other programs share the user, " +
-		"first append each of its current non-empty patterns to the new one, after a |): " + g.Command(vhost, user)
+	caveat := "this replaces the user's permissions in the vhost: if other programs share the user, " +
+		"first append each of its current non-empty patterns to the new one, after a |"
+
+	isTooLong := func(pattern string) bool { return len(pattern) > maxPatternLength }
+	if slices.ContainsFunc(g.patterns(), isTooLong) {
+		caveat += fmt.Sprintf(". RabbitMQ 4.3.2 and later refuse a pattern of over %d bytes: "+
+			"there, replace the names by their common prefix, as in ^shop", maxPatternLength)
+	}
+	return "(" + caveat + "): " + g.Command(vhost, user)
 }
 
 // Advise appends Remedy to an error about a missing permission. It returns any other error unchanged.
@@ -129,7 +168,9 @@ func (b *Broker) Advise(err error) error {
 }
 
 // Pattern returns a regular expression that matches exactly these names. Without names it grants nothing.
-func Pattern(names []string) string {
+func Pattern(names []string) string { return "^" + anyOf(names) + "$" }
+
+func anyOf(names []string) string {
 	var quoted []string
 	seen := map[string]bool{}
 	for _, name := range names {
@@ -140,7 +181,7 @@ func Pattern(names []string) string {
 	}
 
 	if len(quoted) == 1 {
-		return "^" + quoted[0] + "$"
+		return quoted[0]
 	}
-	return "^(" + strings.Join(quoted, "|") + ")$"
+	return "(" + strings.Join(quoted, "|") + ")"
 }

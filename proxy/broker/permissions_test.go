@@ -2,6 +2,7 @@ package broker
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -27,26 +28,39 @@ func TestPermissionsCommand(t *testing.T) {
 	}{
 		"the defaults": {
 			nil, "/", "sidecar",
-			`rabbitmqctl set_permissions -p / sidecar '^(orders\.dead|orders\.wait\.5s|orders\.wait\.30s|orders\.wait\.2m|orders\.wait\.10m)$' '^amq\.default$' '^(orders|orders\.wait\.5s|orders\.wait\.30s|orders\.wait\.2m|orders\.wait\.10m)$'`,
+			`rabbitmqctl set_permissions -p / sidecar '^orders(\.dead.*|\.wait\..*)?$' '^amq\.default$' '^orders(\.dead.*|\.wait\..*)?$'`,
 		},
 		"everything declared": {
 			[]string{"RABBITMQ_DECLARE=true", "RETRY_BACKOFF=1s"},
 			"shop/eu", "sidecar",
-			`rabbitmqctl set_permissions -p shop/eu sidecar '^(orders|orders\.dead|orders\.wait\.5s|orders\.wait\.30s)$' '^amq\.default$' '^(orders|orders\.wait\.5s|orders\.wait\.30s)$'`,
+			`rabbitmqctl set_permissions -p shop/eu sidecar '^orders(\.dead.*|\.wait\..*)?$' '^amq\.default$' '^orders(\.dead.*|\.wait\..*)?$'`,
 		},
 		"several queues, one dead-letter queue": {
 			[]string{"QUEUES=a,b", "DEADLETTER_QUEUE=graveyard", "RETRY_BACKOFF=1s"},
 			"/", "sidecar",
-			`rabbitmqctl set_permissions -p / sidecar '^(graveyard|a\.wait\.5s|a\.wait\.30s|b\.wait\.5s|b\.wait\.30s)$' '^amq\.default$' '^(a|a\.wait\.5s|a\.wait\.30s|b|b\.wait\.5s|b\.wait\.30s)$'`,
+			`rabbitmqctl set_permissions -p / sidecar '^(a|b)(\.dead.*|\.wait\..*)?$|^(graveyard|graveyard\.readers)$' '^amq\.default$' ` +
+				`'^(a|b)(\.dead.*|\.wait\..*)?$|^(graveyard|graveyard\.readers)$'`,
+		},
+		"a name with a comma, and long work": {
+			[]string{`QUEUES=["a, b"]`, "FORWARD_WORK_MAX=1h"},
+			"/", "u",
+			`rabbitmqctl set_permissions -p / u '^a, b(\.dead.*|\.wait\..*)?$|^a, b\.work$' '^amq\.default$' ` +
+				`'^a, b(\.dead.*|\.wait\..*)?$|^a, b\.work$'`,
 		},
 		"names that a shell or a pattern would read": {
 			[]string{"QUEUES=o'r+$(x)", "DEADLETTER_QUEUE=d", "RETRY_BACKOFF=1s"},
 			"my vhost", "it's me",
-			`rabbitmqctl set_permissions -p 'my vhost' 'it'\''s me' '^(d|o'\''r\+\$\(x\)\.wait\.5s|o'\''r\+\$\(x\)\.wait\.30s)$' '^amq\.default$' '^(o'\''r\+\$\(x\)|o'\''r\+\$\(x\)\.wait\.5s|o'\''r\+\$\(x\)\.wait\.30s)$'`,
+			`rabbitmqctl set_permissions -p 'my vhost' 'it'\''s me' '^o'\''r\+\$\(x\)(\.dead.*|\.wait\..*)?$|^(d|d\.readers)$' '^amq\.default$' ` +
+				`'^o'\''r\+\$\(x\)(\.dead.*|\.wait\..*)?$|^(d|d\.readers)$'`,
 		},
 	} {
 		must.Equal(t, name, c.want, NeededGrants(loaded(t, c.settings...)).Command(c.vhost, c.user))
 	}
+}
+
+func TestAPublisherIsGrantedNoQueue(t *testing.T) {
+	cfg := configtest.Load(t, []string{"RABBITMQ_URL=amqp://localhost/", "PUBLISH_TO=shop/#"})
+	must.Equal(t, "the patterns", []string{"^()$", "^shop$", "^()$"}, NeededGrants(cfg).patterns())
 }
 
 // TestChecklistGrantsThePermissions: its command covers a replica and the dead-letter commands, and no other queue.
@@ -57,9 +71,8 @@ func TestChecklistGrantsThePermissions(t *testing.T) {
 		t.Fatal("the checklist has no set_permissions command")
 	}
 
-	const readers = "orders.dead" + readersSuffix
-	needed := NeededGrants(loaded(t, "RABBITMQ_DECLARE=true")).Redriving(readers)
-	needed.configure = append(needed.configure, readers)
+	needed := NeededGrants(loaded(t))
+	must.Equal(t, "the patterns that check prints", patterns[1:], needed.patterns())
 
 	for i, names := range [][]string{needed.configure, needed.write, needed.read} {
 		granted := regexp.MustCompile(patterns[i+1])
@@ -72,6 +85,19 @@ func TestChecklistGrantsThePermissions(t *testing.T) {
 		if granted.MatchString("orders.eu") {
 			t.Errorf("%s grants another queue", granted)
 		}
+	}
+}
+
+func TestTheRemedySaysIfAPatternIsTooLongForNewerBrokers(t *testing.T) {
+	for queues, isTooLong := range map[int]bool{7: false, 40: false, 50: true} {
+		var names []string
+		for i := range queues {
+			names = append(names, fmt.Sprintf("shop.orders.%08d", i))
+		}
+
+		grants := NeededGrants(loaded(t, "QUEUES="+strings.Join(names, ",")))
+		must.Equal(t, fmt.Sprint("too long for ", queues), isTooLong, len(grants.patterns()[0]) > 1024)
+		must.Equal(t, fmt.Sprint("the caveat for ", queues), isTooLong, strings.Contains(grants.Remedy("/", "u"), "1024 bytes"))
 	}
 }
 
@@ -129,4 +155,7 @@ func TestATokenIsAdvisedScopes(t *testing.T) {
 	must.Contain(t, remedy, "rabbitmq.read:%2F/eu%2For%2Aders ", "rabbitmq.configure:%2F/eu%2For%2Aders.dead ",
 		"rabbitmq.write:%2F/amq.default ", "rabbitmq.write:%2F/shop/*")
 	must.Omit(t, remedy, "set_permissions", "eyJ")
+
+	cfg = loaded(t, "RABBITMQ_PASSWORD="+tokenOf("shop", 0), `QUEUES=["a, b"]`)
+	must.Contain(t, NeededGrants(cfg).Remedy("/", "shop"), "rabbitmq.configure:%2F/a%2C+b ", "rabbitmq.read:%2F/a%2C+b.dead ")
 }

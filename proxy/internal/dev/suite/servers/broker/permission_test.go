@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"rabbitonce/proxy/internal/dev/kit/fixture"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
@@ -150,6 +152,37 @@ func TestPrintedGrantHelps(t *testing.T) {
 	problem := r.WaitProblem("consumer", "the user beginner has no permissions in the vhost /").Queues[0].Consumer.Problem
 	d.Ctl(fixture.Arguments(t, fixture.Submatch(t, problem, `(rabbitmqctl set_permissions .*)`), "rabbitmqctl")...)
 	r.WantWorking()
+}
+
+// TestTheGrantOfCheckCoversCommandsAndManyQueues runs it, word for word, for a user that could only read its queues.
+// RabbitMQ 4.3 refuses a pattern that lists each wait queue of seven queues.
+func TestTheGrantOfCheckCoversCommandsAndManyQueues(t *testing.T) {
+	t.Parallel()
+
+	d := fixture.NewSecuredDeployment(t)
+	queues := []string{d.Queue}
+	for _, subject := range []string{"orders", "bills", "refunds", "mails", "parcels", "returns"} {
+		queues = append(queues, d.Queue+"."+subject)
+	}
+	for _, queue := range queues {
+		d.Must(d.Client.DeclareClassic(queue, amqp.Table{"x-message-ttl": int32(3_600_000)}))
+	}
+
+	d.AddUser(d.Queue)
+	d.Grant(d.Queue, "/", fixture.Permissions{Configure: "^$", Write: "^$", Read: "^" + d.Queue + "$"})
+	settings := fixture.Env{"RABBITMQ_URL": fixture.URLOf(d.Queue), "QUEUES": strings.Join(queues, ","), "RETRY_BACKOFF": ""}
+
+	line := fixture.LineWith(d.WantCheck(settings, 1, nil), []string{"info", "permissions"})
+	d.Ctl(fixture.Arguments(t, line, "rabbitmqctl")...)
+
+	output := d.WantCheck(settings, 0, [][]string{{"ok", "queue " + d.Queue, "x-message-ttl"}})
+	must.Omit(t, output, "permission")
+
+	d.Must(d.Client.DeclareClassic(d.Dead, nil))
+	d.PublishDeadLetters("rejected")
+	d.WantCommand(settings, 0, "1 dead letter(s)", "dead-letters", d.Queue)
+	must.Equal(t, "the exit code of a redrive", 0, d.RedriveWith(settings, d.Queue).Code)
+	d.WantReady(d.Queue, 1)
 }
 
 // TestTheGrantKeepsTheRightsOfASharedUser follows the advice for a user that another program needs too.

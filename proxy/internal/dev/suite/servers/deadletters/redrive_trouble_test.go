@@ -102,7 +102,8 @@ func TestRedriveWithoutPermission(t *testing.T) {
 		_, err = d.Broker.Ctl(d.Ctx, "set_permissions", user, "^none$", tt.write, tt.read)
 		d.Must(err)
 		got := d.RedriveWith(fixture.Env{"RABBITMQ_USERNAME": user, "RABBITMQ_PASSWORD": "secret"}, d.Queue)
-		granted := strings.Contains(got.Notes, "set_permissions") && strings.HasSuffix(strings.TrimSpace(got.Notes), regexp.QuoteMeta(d.Dead)+")$'")
+		readPattern := fixture.Submatch(t, got.Notes, `set_permissions .* '(.*)'`)
+		granted := regexp.MustCompile(readPattern).MatchString(d.Dead)
 		if got.Code != 1 || !granted || !strings.Contains(got.Notes, tt.words) || strings.Contains(got.Notes, "secret") {
 			t.Errorf("without permission %s: exit code %d", name, got.Code)
 		}
