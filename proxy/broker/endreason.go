@@ -96,8 +96,8 @@ var endReasons = [...]EndDescription{
 	},
 	endConnectionClosed: {
 		name:   "connection-closed",
-		What:   "an operator closed the connection, or the broker is shutting down",
-		Remedy: "Check the broker, unless this was intended.",
+		What:   "the broker closed the connection",
+		Remedy: "Look for the cause in the broker's log, unless an operator closed the connection or stopped the broker.",
 		hint:   "connecting again",
 	},
 	endNetwork: {

@@ -102,8 +102,14 @@ func ExplainOn(needed Access, err error) error {
 		explained.Refused = parseRefusal(reply.Reason, needed)
 		explained.hint = explained.Refused.Remedy()
 	}
+	if explained.reason == endConnectionClosed && reply.Code == amqp.InternalError {
+		explained.hint = internalErrorHint
+	}
 	return explained
 }
+
+const internalErrorHint = "this is a fault of the broker, whose log has the cause. If it repeats on one queue, the broker " +
+	"may be unable to deliver its first message, such as one from AMQP 1.0 with a UUID as an application property; connecting again"
 
 // HasCode reports whether err is an AMQP reply with this code.
 func HasCode(err error, code int) bool {

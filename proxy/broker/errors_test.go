@@ -65,6 +65,17 @@ func TestReplyReason(t *testing.T) {
 	}
 }
 
+func TestAnInternalErrorIsAFaultOfTheBroker(t *testing.T) {
+	err := ChannelEnd(reply(541, "INTERNAL_ERROR"))
+	must.Contain(t, err.Error(), "a fault of the broker", "log")
+
+	description := DescribeEndReason(EndReasonOf(err).String())
+	must.Omit(t, description.What, "operator")
+	must.Contain(t, description.Remedy, "log")
+
+	must.Omit(t, ChannelEnd(reply(320, "CONNECTION_FORCED - Closed via management plugin")).Error(), "fault")
+}
+
 // TestExplainKeepsTheReplyText, says what to do, and keeps the reason when it is wrapped.
 func TestExplainKeepsTheReplyText(t *testing.T) {
 	err := fmt.Errorf("consume: %w", Explain(reply(404, "NOT_FOUND - no queue 'orders' in vhost '/'")))

@@ -3,6 +3,8 @@
 package broker
 
 import (
+	"bytes"
+	"net"
 	"net/http"
 	"slices"
 	"testing"
@@ -65,6 +67,32 @@ func messageTooLarge(t *testing.T, broker *testkit.Broker) {
 	letters := d.DeadLetters(1)
 	if len(letters) != 1 || len(letters[0].Body) != len(large.Body) {
 		t.Errorf("%d letters", len(letters))
+	}
+	d.Settled()
+	d.Posts("large", 1)
+}
+
+// Catches: a message that is lost if a later broker refuses its size with a reply that rabbitonce does not know.
+func messageTooLargeInOtherWords(t *testing.T, broker *testkit.Broker) {
+	d := fixture.NewDeploymentOn(t, broker, fixture.Shared.Redis, fixture.Always(testkit.Action{Status: http.StatusBadRequest}))
+	reworded := d.Relayed(func(to net.Conn, _ bool, data []byte) {
+		to.Write(bytes.ReplaceAll(data, []byte("larger than"), []byte("bigger than"))) //nolint:errcheck // the next read fails too
+	})
+
+	large := fixture.Message("large")
+	large.Body = fixture.Noise("large", 20_000)
+	d.PublishMessages(large)
+	d.SetMaxMessageSize(10000)
+
+	replica := d.Start(reworded)
+	replica.WaitMissing("bigger than")
+	d.Publish("small")
+	d.DeadLetter("small", "rejected")
+
+	d.SetMaxMessageSize(128 * fixture.MiB)
+	letter := d.DeadLetters(1)[0]
+	if !bytes.Equal(letter.Body, large.Body) {
+		t.Errorf("the dead letter has another body, of %d bytes", len(letter.Body))
 	}
 	d.Settled()
 	d.Posts("large", 1)

@@ -23,6 +23,7 @@ func TestBrokerTrouble(t *testing.T) {
 	broker := fixture.StartBroker(t, testkit.BrokerOptions{})
 	t.Run("stuck dead-letter queue", func(t *testing.T) { stuckDeadLetterQueue(t, broker) })
 	t.Run("message too large", func(t *testing.T) { messageTooLarge(t, broker) })
+	t.Run("message too large in other words", func(t *testing.T) { messageTooLargeInOtherWords(t, broker) })
 	t.Run("acknowledgement timeout", func(t *testing.T) { acknowledgementTimeout(t, broker) })
 	t.Run("memory alarm", func(t *testing.T) { memoryAlarm(t, broker) })
 	t.Run("restart", func(t *testing.T) {
