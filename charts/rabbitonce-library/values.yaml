@@ -10,7 +10,7 @@ image:
   # -- As in a pod.
   pullPolicy: IfNotPresent
 
-# -- Required: names of the queues to consume (`QUEUES`).
+# -- Required: names of the queues to consume (`QUEUES`). Put a name with a comma in quotes.
 queues: []
 
 # -- [Bindings](../../docs/5-reference/rabbitmq.md#bindings) to keep (`RABBITMQ_BIND`), as a list for each queue, such as `{orders: [shop/orders.*]}`.

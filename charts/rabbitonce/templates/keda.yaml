@@ -41,7 +41,13 @@ spec:
         # Over HTTP the broker counts the messages in flight too.
         protocol: http
         mode: QueueLength
+        {{- if contains " " $queue }}
+        # KEDA sends a blank in a name as +, under which the broker finds no queue.
+        useRegex: "true"
+        queueName: {{ printf "^%s$" (regexQuoteMeta $queue | replace " " `\x20`) | quote }}
+        {{- else }}
         queueName: {{ $queue | quote }}
+        {{- end }}
         value: {{ $perReplica | quote }}
       authenticationRef:
         name: {{ include "rabbitonce.fullname" $ }}
