@@ -83,7 +83,9 @@ const (
 
 // publisherMessages returns fresh values, so that no test can change another's.
 func publisherMessages() []publisherMessage {
-	return slices.Concat(dotnetMessages(), springMessages(), pythonMessages(), phpMessages(), eventMessages(), clientMessages())
+	return slices.Concat(
+		dotnetMessages(), springMessages(), pythonMessages(), phpMessages(), taskMessages(), eventMessages(), clientMessages(),
+	)
 }
 
 func dotnetMessages() []publisherMessage {
@@ -238,6 +240,19 @@ func eventMessages() []publisherMessage {
 	}
 }
 
+func taskMessages() []publisherMessage {
+	taskiq := id.Envelope{MessageID: publisherUUID, Headers: map[string]any{"task_id": publisherUUID}}
+	dramatiq := id.Envelope{Body: []byte(`{"actor_name":"charge","args":[42],"message_id":"` + publisherUUID + `"}`)}
+	watermill := id.Envelope{Headers: map[string]any{"_watermill_message_uuid": publisherUUID}}
+
+	return []publisherMessage{
+		{"Taskiq", "message-id", taskiq, publisherUUID},
+		{"Taskiq", "header:task_id", taskiq, publisherUUID},
+		{"Dramatiq", "json:/message_id", dramatiq, publisherUUID},
+		{"Watermill", "header:_watermill_message_uuid", watermill, publisherUUID},
+	}
+}
+
 func clientMessages() []publisherMessage {
 	const both = "message-id,header:x-message-id"
 	long := strings.Repeat("urn:shop:order:", 20)
@@ -255,7 +270,10 @@ func clientMessages() []publisherMessage {
 		{"STOMP clients", both, id.Envelope{MessageID: "42"}, "42"},
 		{"STOMP clients", both, id.Envelope{Headers: map[string]any{"x-message-id": "42"}}, "42"},
 	}
-	for _, client := range []string{"Java client", "Bunny, Sneakers", "pika", "php-amqplib", "amqplib", "RabbitMQ.Client", "amqp091-go"} {
+	for _, client := range []string{
+		"Java client", "Bunny, Sneakers", "pika", "php-amqplib", "amqplib", "RabbitMQ.Client", "amqp091-go",
+		"aio-pika, FastStream, Rascal, Hutch", "kombu, Nameko", "rabbitmq-client, amqp-connection-manager, @cloudamqp/amqp-client",
+	} {
 		messages = append(messages, publisherMessage{client, "message-id", id.Envelope{
 			MessageID: publisherUUID, Exchange: "orders", RoutingKey: "order.placed", Body: []byte(`{"orderId":42}`),
 		}, publisherUUID})
