@@ -45,6 +45,23 @@ func TestReleaseRestoresWhatTheClaimFound(t *testing.T) {
 	}
 }
 
+func TestALeaseKnowsWhenItsRetryWasDue(t *testing.T) {
+	eachStore(t, func(b *bench) {
+		first := b.claim(Claimed).Lease
+		if due := first.RetryDue(); !due.IsZero() {
+			b.Errorf("a first claim was due at %v, want the zero time", due)
+		}
+
+		b.wait(first, time.Second, WaitFailed, Applied)
+		b.travel(time.Minute)
+		want := b.record().NotBefore
+
+		if got := b.claim(Claimed).Lease.RetryDue(); !got.Equal(want) {
+			b.Errorf("the retry was due at %v, want %v", got, want)
+		}
+	})
+}
+
 func TestReleaseDeletesOnlyWhatTheClaimCreated(t *testing.T) {
 	eachStore(t, func(b *bench) {
 		r := b.request(NewToken())
