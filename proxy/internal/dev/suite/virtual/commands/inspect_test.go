@@ -72,6 +72,22 @@ func TestInspectOfARetryThatLeftTheReplica(t *testing.T) {
 	})
 }
 
+func TestInspectOfARetryThatAnotherReplicaHasScheduled(t *testing.T) {
+	record(t, "inspect_inherited_retry", world.Options{}, func(term *terminal) {
+		term.Script("task-1", world.Reply{Status: 429, Header: http.Header{"Retry-After": {"120"}}})
+		first := term.start("first")
+		term.Publish("task-1")
+		term.wait(10 * time.Second)
+		first.Stop()
+
+		term.start("second")
+		term.Publish("task-1")
+		term.wait(10 * time.Second)
+		term.note("A duplicate has reached a replica that has not seen the answer.")
+		term.run("inspect orders task-1")
+	})
+}
+
 func TestInspectOfAnID(t *testing.T) {
 	record(t, "inspect_ids", world.Options{}, func(term *terminal) {
 		publishEachKind(term)
