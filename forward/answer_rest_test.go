@@ -46,7 +46,7 @@ func TestAHandlerThatPrintsBeforeItSavesIsNotAborted(t *testing.T) {
 				checkOutcome(t, result, Done)
 				wantEqual(t, "saved", 1, len(saved))
 				wantEqual(t, "elapsed", 20*time.Second, result.Elapsed)
-				wantEqual(t, "pooled connections", 1, len(client.pool.idle))
+				wantEqual(t, "pooled connections", 1, pooled(client))
 			})
 		})
 	}
@@ -108,7 +108,7 @@ func TestHowALongAnswerEndsDecides(t *testing.T) {
 				checkOutcome(t, result, c.outcome)
 				wantEqual(t, "elapsed", c.elapsed, result.Elapsed)
 				if c.elapsed > 0 {
-					wantEqual(t, "pooled connections", 0, len(client.pool.idle))
+					wantEqual(t, "pooled connections", 0, pooled(client))
 				}
 			})
 		})

@@ -85,3 +85,11 @@ func interruptions() map[string]interruption {
 		}},
 	}
 }
+
+// pooled counts the idle connections. A timer closes them, on a goroutine of its own.
+func pooled(client *Client) int {
+	client.pool.mu.Lock()
+	defer client.pool.mu.Unlock()
+
+	return len(client.pool.idle)
+}

@@ -45,7 +45,7 @@ func TestTheUploadGoesOnAfterAnEarlySuccess(t *testing.T) {
 				result := client.Post(t.Context(), &Request{Body: make([]byte, largeBodySize)})
 
 				checkOutcome(t, result, Done)
-				wantEqual(t, "pooled connections", c.pooled, len(client.pool.idle))
+				wantEqual(t, "pooled connections", c.pooled, pooled(client))
 				wantEqual(t, "bytes received", int64(largeBodySize), <-received)
 			})
 		})
@@ -78,7 +78,7 @@ func TestAnEarlyAnswerStandsIfTheServiceWantsNoBody(t *testing.T) {
 
 				checkOutcome(t, result, c.outcome)
 				wantEqual(t, "elapsed", c.elapsed, result.Elapsed)
-				wantEqual(t, "pooled connections", 0, len(client.pool.idle))
+				wantEqual(t, "pooled connections", 0, pooled(client))
 			})
 		})
 	}
