@@ -21,6 +21,21 @@ func TestRootUsesApt(t *testing.T) {
 	must.Equal(t, "calls", "", m.calls())
 }
 
+func TestModPHPIsNotInstalledIntoTheMachinesOwnApache(t *testing.T) {
+	m := newMachine(t)
+	m.add("apt-get", "")
+	m.add("id", "echo 0")
+	m.add("flock", "exit 42") // ends the script before it changes the real machine
+	must.Contain(t, m.run(42, ".ci/install mod-php"), "installing libapache2-mod-php (once")
+
+	m.add("a2enmod", "")
+	must.Contain(t, m.run(1, ".ci/install mod-php"), "own Apache", ".ci/in-debian make services")
+	must.Contain(t, m.run(42, ".ci/install tomcat"), "installing libtomcat10-java (once")
+
+	m.add("dpkg-query", "echo installed")
+	must.Equal(t, "the output once it is installed", "", m.run(0, ".ci/install mod-php"))
+}
+
 func TestWorkingSudoUsesApt(t *testing.T) {
 	m := newMachine(t)
 	m.addManager("micromamba")
