@@ -1,6 +1,7 @@
 // Package services tests rabbitonce against common HTTP servers.
 //
-// They are PHP's built-in server, php-fpm, gunicorn, uWSGI, Node, the JDK's server, and nginx and Apache as reverse proxies.
+// They are PHP's built-in server, php-fpm, Apache with mod_php, gunicorn, uWSGI, Node, the JDK's server, Tomcat, and nginx and
+// Apache as reverse proxies.
 // Outages are also tested behind HAProxy, Caddy, Traefik and Varnish, with the configurations of docs/4-options/proxies.md (recipes).
 // .ci/install and .ci/traefik install them.
 // Each runs in its own directory, is restarted if it exits, and stops with the test process.
@@ -15,6 +16,17 @@
 //	sleep: N         work for N milliseconds
 //	answer: N        respond with N bytes
 //
+// With the header steps, it does only what that lists, as in "read, save, answer 204 empty":
+//
+//	read                 read the body
+//	save                 do the work, with as much of the body as was read
+//	sleep N              wait for N milliseconds
+//	header NAME VALUE    add a header to the answer
+//	print PAGE           stream the file PAGE.page as part of a 200
+//	answer STATUS PAGE   send a whole answer, with a Content-Length
+//	throw, die           on the first attempt, throw an exception or exit by SIGKILL
+//	listen, pause        on Node: begin to read the body, or stop after its first piece
+//
 // Recipes need a service that answers 204: testdata/fragile.js, or testdata/shop on php-fpm. Both write the same journal.
 //
 // # Assertions
@@ -23,4 +35,11 @@
 // counted on the service's side. Each test states how many requests and executions a message must have. Attempts must be
 // numbered from 1 without gaps, and all but the first must be flagged. Finally rabbitonce must shut down cleanly, leaving an
 // empty queue and only the expected dead letters.
+//
+// # Exchanges
+//
+// situations_test.go lists handlers that print before they save, answer before they read, or work after they answer. They also
+// run on uvicorn, and over TLS and Unix sockets. Each gets its messages from rabbitonce, and then from a consumer built on curl.
+// Both are judged by the journal: every message must be saved once and whole, or given up if the handler refuses it. Where
+// rabbitonce cannot achieve that, the situation names a limit with its reason. With -v, the test prints both scores.
 package services

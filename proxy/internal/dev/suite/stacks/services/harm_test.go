@@ -19,21 +19,7 @@ const doneDeliveries = `rabbitonce_deliveries_total{outcome="done",queue=%q}`
 // harm waits until every message is acknowledged or dead-lettered, ends the replica, and reads the journal.
 func (s *serverTest) harm() harm {
 	s.Helper()
-	var found harm
-	s.Eventually("every message is settled", func() error {
-		dead, _, err := s.client.Depth(s.dead)
-		if err != nil {
-			return err
-		}
-
-		found.Dead = dead
-		done := int(s.metric(doneDeliveries))
-		if done+dead < len(s.published) {
-			return fmt.Errorf("%d done and %d dead of %d", done, dead, len(s.published))
-		}
-		return nil
-	})
-
+	found := harm{Dead: s.awaitSettled()}
 	letters := s.letters(found.Dead)
 	s.emptied()
 
@@ -49,6 +35,24 @@ func (s *serverTest) harm() harm {
 		}
 	}
 	return found
+}
+
+// awaitSettled waits until every message is acknowledged or dead-lettered, and returns the number of dead letters.
+func (s *serverTest) awaitSettled() (dead int) {
+	s.Helper()
+	s.Eventually("every message is settled", func() (err error) {
+		dead, _, err = s.client.Depth(s.dead)
+		if err != nil {
+			return err
+		}
+
+		done := int(s.metric(doneDeliveries))
+		if done+dead < len(s.published) {
+			return fmt.Errorf("%d done and %d dead of %d", done, dead, len(s.published))
+		}
+		return nil
+	})
+	return dead
 }
 
 func (s story) hasUnflaggedRepeat() bool {

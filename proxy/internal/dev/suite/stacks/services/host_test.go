@@ -46,7 +46,11 @@ type host struct {
 	url     string
 	journal journal
 
+	socket string // the path of a Unix socket, if the server listens there instead of at addr
+	caFile string // of the authority behind the server's certificate, if it has one
+
 	keepAlive time.Duration // after which the server at addr closes an idle connection
+	timeLimit time.Duration // of a request, on the servers that have one
 
 	keepers []*keeper // the last is the one at addr
 	reload  func() error
@@ -57,7 +61,9 @@ func newHost(t *testing.T) *host {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "rabbitonce-services-") // a short name: there are Unix sockets in it
 	must.Succeed(t, err)
-	h := &host{t: t, ctx: t.Context(), dir: dir, journal: journal{filepath.Join(dir, "journal")}, keepAlive: keepAlive}
+	h := &host{t: t, ctx: t.Context(), dir: dir, journal: journal{filepath.Join(dir, "journal")}}
+	h.keepAlive = keepAlive
+	h.timeLimit = timeLimit
 	t.Cleanup(h.close)
 	h.addr = h.reserve()
 	h.url = "http://" + h.addr
@@ -162,7 +168,7 @@ type settings struct {
 	Workers            int
 	KeepAlive          string   // 1000ms
 	TimeLimit          string   // 3s
-	Backends           []string // addresses behind a front
+	Backends           []string // addresses behind a front, or what else the file asks for
 	Modules            string   // Apache's
 }
 
@@ -174,7 +180,7 @@ func (h *host) configure(name string, backends ...string) string {
 	var text strings.Builder
 	must.Succeed(h.t, parsed.ExecuteTemplate(&text, name, settings{
 		Dir: h.dir, Addr: h.addr, Journal: h.journal.path, Root: os.Geteuid() == 0, Workers: workers,
-		KeepAlive: fmt.Sprintf("%dms", h.keepAlive.Milliseconds()), TimeLimit: timeLimit.String(),
+		KeepAlive: fmt.Sprintf("%dms", h.keepAlive.Milliseconds()), TimeLimit: fmt.Sprintf("%.0fs", h.timeLimit.Seconds()),
 		Backends: backends, Modules: apacheModules,
 	}))
 	return h.write(name, text.String())

@@ -10,9 +10,10 @@ import (
 	"slices"
 )
 
-// line is what the service wrote down: that it has read a request, or that it has done the work of one.
+// line is what the service wrote down: that it has read a request, that it has done the work of one, or that its steps
+// have ended.
 type line struct {
-	Event   string // received or worked
+	Event   string // received, worked or ended
 	Key     string // Idempotency-Key
 	Attempt string // Delivery-Attempt
 	Unknown bool   // Delivery-Outcome-Unknown: true
@@ -30,6 +31,7 @@ type journal struct{ path string }
 type story struct {
 	requests []line
 	works    []line
+	ends     []line
 }
 
 func (s story) String() string {
@@ -54,9 +56,12 @@ func (j journal) stories() (map[string]story, error) {
 			return nil, fmt.Errorf("read journal: %w: %q", err, text)
 		}
 		s := all[l.Key]
-		if l.Event == "received" {
+		switch l.Event {
+		case "received":
 			s.requests = append(s.requests, l)
-		} else {
+		case "ended":
+			s.ends = append(s.ends, l)
+		default:
 			s.works = append(s.works, l)
 		}
 		all[l.Key] = s

@@ -48,4 +48,6 @@ var kinds = []kind{
 		bodyLimit: true, dropsUnderscores: true,
 	},
 	{name: "apache", start: startApache, graceful: true, front: "502", late: "502", absent: "503", hangsUp: true},
+	{name: "mod-php", start: startModPHP, graceful: true, dropsUnderscores: true},
+	{name: "tomcat", start: startTomcat, crowded: true, alone: true},
 }

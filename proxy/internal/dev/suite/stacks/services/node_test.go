@@ -9,8 +9,14 @@ import (
 
 // startNode starts Node's HTTP server in a cluster of two processes.
 func startNode(h *host) {
-	server := h.run("node", "node", h.addr, map[string]string{
-		"LISTEN": h.addr, "WORKERS": "2", "KEEP_ALIVE_MS": strconv.FormatInt(keepAlive.Milliseconds(), 10),
-	}, h.copy("service.js"))
+	server := runNode(h, h.addr, env{"LISTEN": h.addr})
 	h.reload = func() error { return h.signal(server, syscall.SIGHUP, "new workers are at work") }
+}
+
+// runNode returns when the server answers at readyAt.
+func runNode(h *host, readyAt string, settings env) *keeper {
+	h.t.Helper()
+	settings["WORKERS"] = "2"
+	settings["KEEP_ALIVE_MS"] = strconv.FormatInt(h.keepAlive.Milliseconds(), 10)
+	return h.run("node", "node", readyAt, settings, h.copy("service.js"))
 }

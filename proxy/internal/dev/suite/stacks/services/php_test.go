@@ -4,8 +4,11 @@ package services
 
 import (
 	"cmp"
+	"os"
 	"path/filepath"
 	"syscall"
+
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // startPHP starts the server that PHP has built in: one process, one request at a time, each connection closed after one
@@ -25,6 +28,29 @@ func startPHPFPM(h *host) {
 			h.signal(nginx, syscall.SIGHUP, nginxReloaded),
 		)
 	}
+}
+
+// startModPHP starts Apache with PHP inside: one connection a process.
+func startModPHP(h *host) {
+	h.keepAlive = advisedKeepAlive
+	h.copy("service.php")
+
+	// Apache's workers never run as root. They write the journal, and PHP keeps large bodies in files.
+	uploads := filepath.Join(h.dir, "uploads")
+	must.Succeed(h.t, os.Mkdir(uploads, 0o700))
+	must.Succeed(h.t, os.Chmod(uploads, 0o777|os.ModeSticky))
+	must.Succeed(h.t, os.Chmod(h.dir, 0o755))
+	must.Succeed(h.t, os.Chmod(h.journal.path, 0o666))
+
+	modules, err := filepath.Glob(apacheModules + "/libphp*.so") // Debian names it by its version
+	must.Succeed(h.t, err)
+	if len(modules) == 0 {
+		h.t.Fatal("there is no mod_php: run .ci/install services")
+	}
+
+	config := h.configure("apache-php.conf", modules[len(modules)-1])
+	apache := h.run("apache", apachePath, h.addr, env{"TMPDIR": uploads}, "-f", config, "-DFOREGROUND")
+	h.reload = func() error { return h.signal(apache, syscall.SIGUSR1, "resuming normal operations") }
 }
 
 func runPHPFPM(h *host) *keeper {

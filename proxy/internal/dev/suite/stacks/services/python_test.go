@@ -3,8 +3,11 @@
 package services
 
 import (
+	"net"
 	"strconv"
 	"syscall"
+
+	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
 // Debian's, whose Python is Debian's.
@@ -18,7 +21,7 @@ const gunicornReloaded = "Hang up: Master"
 // startGunicorn starts gunicorn with its default workers: one request a process, each connection closed after one answer.
 // A process that takes longer than the limit is killed.
 func startGunicorn(h *host) {
-	server := runGunicorn(h, []string{h.addr}, "--workers", strconv.Itoa(workers), "--timeout", strconv.Itoa(int(timeLimit.Seconds())))
+	server := runGunicorn(h, []string{h.addr}, "--workers", strconv.Itoa(workers), "--timeout", strconv.Itoa(int(h.timeLimit.Seconds())))
 	h.reload = func() error { return h.signal(server, syscall.SIGHUP, gunicornReloaded) }
 }
 
@@ -33,12 +36,29 @@ func startGunicornThreads(h *host) {
 
 func runGunicorn(h *host, addrs []string, args ...string) *keeper {
 	h.t.Helper()
-	h.copy("service.py")
 	for _, addr := range addrs {
 		args = append(args, "--bind", addr)
 	}
+	return runGunicornUntil(h, addrs[0], args...)
+}
+
+// runGunicornUntil returns when the server answers at readyAt.
+func runGunicornUntil(h *host, readyAt string, args ...string) *keeper {
+	h.t.Helper()
+	h.copy("service.py")
 	args = append(args, "--chdir", h.dir, "service:app")
-	return h.run("gunicorn", gunicornPath, addrs[0], map[string]string{"PYTHONDONTWRITEBYTECODE": "1"}, args...)
+	return h.run("gunicorn", gunicornPath, readyAt, map[string]string{"PYTHONDONTWRITEBYTECODE": "1"}, args...)
+}
+
+// startUvicorn starts uvicorn in one process, with the parser that its standard installation has.
+func startUvicorn(h *host) {
+	h.copy("service.py")
+	h.copy("service_asgi.py")
+
+	ip, port, err := net.SplitHostPort(h.addr)
+	must.Succeed(h.t, err)
+	h.run("uvicorn", "/usr/bin/python3", h.addr, map[string]string{"PYTHONDONTWRITEBYTECODE": "1"},
+		"-m", "uvicorn", "--host", ip, "--port", port, "--http", "httptools", "--lifespan", "off", "--no-access-log", "service_asgi:app")
 }
 
 // startUWSGI starts uWSGI where its workers speak HTTP themselves: one request a process, each connection closed after one answer, which
@@ -49,11 +69,16 @@ func startUWSGI(h *host) { runUWSGI(h, "--http-socket", h.addr) }
 // workers' answers are lost.
 func startUWSGIRouter(h *host) { runUWSGI(h, "--plugin", "http", "--http", h.addr) }
 
+// startBufferingUWSGIRouter follows the manual: a worker reads the whole body before it calls the handler.
+func startBufferingUWSGIRouter(h *host) {
+	runUWSGI(h, "--plugin", "http", "--http", h.addr, "--post-buffering", "4096")
+}
+
 func runUWSGI(h *host, args ...string) {
 	h.t.Helper()
 	h.copy("service.py")
 	args = append(args, "--module", "service:app", "--need-app", "--master", "--processes", strconv.Itoa(workers),
-		"--harakiri", strconv.Itoa(int(timeLimit.Seconds())), "--buffer-size", "16384",
+		"--harakiri", strconv.Itoa(int(h.timeLimit.Seconds())), "--buffer-size", "16384",
 		"--hook-master-start", "unix_signal:15 gracefully_kill_them_all",
 		// It pauses when many processes have crashed, and a reload in that pause never ends.
 		"--forkbomb-delay", "0")

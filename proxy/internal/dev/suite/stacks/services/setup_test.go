@@ -59,6 +59,12 @@ func newServerTest(t *testing.T, h *host, settings env) *serverTest {
 		"DEDUP_PREFIX": s.queue, "LOG_LEVEL": "debug", "RETRY_BACKOFF": "200ms",
 		"FORWARD_CONCURRENCY": strconv.Itoa(workers), "SHUTDOWN_GRACE": "2m",
 	}
+	if h.socket != "" {
+		all["FORWARD_URL"] = "unix:" + h.socket + ":/work"
+	}
+	if h.caFile != "" {
+		all["FORWARD_TLS_CA_FILE"] = h.caFile
+	}
 	maps.Copy(all, settings)
 	s.env = all
 	s.replica = s.StartReplica(shared.Binary, all)

@@ -1,86 +1,146 @@
-// The service for the JDK's HttpServer. What it obeys and writes: see doc.go.
+// The service for the JDK's HttpServer and for Tomcat. What it obeys and writes: see doc.go.
 
-import com.sun.net.httpserver.HttpExchange;
-import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
-import java.net.InetSocketAddress;
+import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
 import java.util.HexFormat;
-import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Executors;
 
-public class Service {
+/** One request. A subclass connects it to a server. */
+public abstract class Service {
     private static final Path JOURNAL = Path.of(System.getenv("JOURNAL"));
+    protected static final int STREAMED = -1;
 
-    public static void main(String[] arguments) throws IOException {
-        String[] listen = System.getenv("LISTEN").split(":");
-        HttpServer server = HttpServer.create(new InetSocketAddress(listen[0], Integer.parseInt(listen[1])), 0);
-        server.setExecutor(Executors.newFixedThreadPool(Integer.parseInt(System.getenv("WORKERS"))));
-        server.createContext("/", Service::serve);
-        server.start();
-        Runtime.getRuntime().addShutdownHook(new Thread(() -> server.stop(1)));
-    }
+    private Map<String, String> headers;
+    private byte[] body = {};
+    private OutputStream stream;
 
-    private static void serve(HttpExchange exchange) throws IOException {
-        try (exchange) {
-            if (!exchange.getRequestMethod().equals("POST")) {
-                answer(exchange, "ready".getBytes(StandardCharsets.US_ASCII));
-                return;
+    protected abstract InputStream input() throws IOException;
+
+    protected abstract void setHeader(String name, String value);
+
+    /** Begins an answer of this length, or a STREAMED one. */
+    protected abstract OutputStream begin(int status, int length) throws IOException;
+
+    /** The names of the headers are in lower case. */
+    public void serve(String method, Map<String, String> requestHeaders) throws IOException {
+        headers = requestHeaders;
+        try {
+            if (!method.equals("POST")) {
+                answer(200, "ready".getBytes(StandardCharsets.US_ASCII));
+            } else if (headers.containsKey("rabbitmq-header-steps")) {
+                takeSteps();
+            } else {
+                work();
             }
-            byte[] body = exchange.getRequestBody().readAllBytes();
-            boolean first = header(exchange, "Delivery-Attempt", "").equals("1");
-            String command = header(exchange, "RabbitMQ-Header-do", "");
-            note("received", exchange, body);
-            if (first && command.equals("die-before")) {
-                die();
-            }
-            Thread.sleep(Integer.parseInt(header(exchange, "RabbitMQ-Header-sleep", "0")));
-            note("worked", exchange, body);
-            if (first && command.equals("die-after")) {
-                die();
-            }
-            answer(exchange, "x".repeat(Integer.parseInt(header(exchange, "RabbitMQ-Header-answer", "2")))
-                .getBytes(StandardCharsets.US_ASCII));
         } catch (InterruptedException stopped) {
             Thread.currentThread().interrupt();
         }
     }
 
-    private static void answer(HttpExchange exchange, byte[] body) throws IOException {
-        exchange.sendResponseHeaders(200, body.length);
-        exchange.getResponseBody().write(body);
+    private void work() throws IOException, InterruptedException {
+        body = input().readAllBytes();
+        String command = header("rabbitmq-header-do", "");
+        note("received");
+        if (isFirst() && command.equals("die-before")) {
+            die();
+        }
+        Thread.sleep(Integer.parseInt(header("rabbitmq-header-sleep", "0")));
+        note("worked");
+        if (isFirst() && command.equals("die-after")) {
+            die();
+        }
+        answer(200, "x".repeat(Integer.parseInt(header("rabbitmq-header-answer", "2"))).getBytes(StandardCharsets.US_ASCII));
     }
 
-    private static String header(HttpExchange exchange, String name, String fallback) {
-        String value = exchange.getRequestHeaders().getFirst(name);
-        return value == null ? fallback : value;
+    private void takeSteps() throws IOException, InterruptedException {
+        note("received");
+        try {
+            for (String step : headers.get("rabbitmq-header-steps").split(", ")) {
+                take(step.split(" "));
+            }
+        } finally {
+            note("ended");
+        }
     }
 
-    private static synchronized void note(String event, HttpExchange exchange, byte[] body) throws IOException {
+    private void take(String[] step) throws IOException, InterruptedException {
+        switch (step[0]) {
+            case "read" -> body = input().readAllBytes();
+            case "save" -> note("worked");
+            case "sleep" -> Thread.sleep(Integer.parseInt(step[1]));
+            case "header" -> setHeader(step[1], step[2]);
+            case "print" -> print(page(step[1]));
+            case "answer" -> answer(Integer.parseInt(step[1]), page(step[2]));
+            case "throw" -> {
+                if (isFirst()) {
+                    throw new IllegalStateException("as the message asks");
+                }
+            }
+            case "die" -> {
+                if (isFirst()) {
+                    die();
+                }
+            }
+            default -> throw new IllegalArgumentException(step[0]);
+        }
+    }
+
+    private static byte[] page(String name) throws IOException {
+        return Files.readAllBytes(JOURNAL.resolveSibling(name + ".page"));
+    }
+
+    private void print(byte[] page) throws IOException {
+        if (stream == null) {
+            stream = begin(200, STREAMED);
+        }
+        stream.write(page);
+        stream.flush();
+    }
+
+    private void answer(int status, byte[] page) throws IOException {
+        OutputStream output = begin(status, page.length);
+        if (page.length > 0) {
+            output.write(page);
+            output.flush();
+        }
+    }
+
+    private boolean isFirst() {
+        return header("delivery-attempt", "").equals("1");
+    }
+
+    private String header(String name, String fallback) {
+        return headers.getOrDefault(name, fallback);
+    }
+
+    private void note(String event) throws IOException {
         StringBuilder line = new StringBuilder("{\"event\":" + quote(event));
-        line.append(",\"key\":").append(quote(header(exchange, "Idempotency-Key", "")));
-        line.append(",\"attempt\":").append(quote(header(exchange, "Delivery-Attempt", "")));
-        line.append(",\"unknown\":").append(header(exchange, "Delivery-Outcome-Unknown", "").equals("true"));
+        line.append(",\"key\":").append(quote(header("idempotency-key", "")));
+        line.append(",\"attempt\":").append(quote(header("delivery-attempt", "")));
+        line.append(",\"unknown\":").append(header("delivery-outcome-unknown", "").equals("true"));
         line.append(",\"length\":").append(body.length);
         line.append(",\"sha256\":").append(quote(sha256(body)));
         line.append(",\"pid\":").append(ProcessHandle.current().pid());
         if (event.equals("received")) {
             line.append(",\"headers\":{");
             String separator = "";
-            for (Map.Entry<String, List<String>> header : exchange.getRequestHeaders().entrySet()) {
-                line.append(separator).append(quote(header.getKey().toLowerCase())).append(':')
-                    .append(quote(header.getValue().get(0)));
+            for (Map.Entry<String, String> header : headers.entrySet()) {
+                line.append(separator).append(quote(header.getKey())).append(':').append(quote(header.getValue()));
                 separator = ",";
             }
             line.append('}');
         }
-        Files.write(JOURNAL, line.append("}\n").toString().getBytes(StandardCharsets.UTF_8),
-            StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+        append(line.append("}\n").toString());
+    }
+
+    private static synchronized void append(String line) throws IOException {
+        Files.write(JOURNAL, line.getBytes(StandardCharsets.UTF_8), StandardOpenOption.CREATE, StandardOpenOption.APPEND);
     }
 
     private static String quote(String text) {

@@ -5,6 +5,9 @@ const cluster = require('node:cluster');
 const crypto = require('node:crypto');
 const fs = require('node:fs');
 const http = require('node:http');
+const https = require('node:https');
+const { buffer } = require('node:stream/consumers');
+const { setTimeout: sleep } = require('node:timers/promises');
 
 if (cluster.isPrimary) {
   const workers = Number(process.env.WORKERS);
@@ -22,16 +25,23 @@ if (cluster.isPrimary) {
     }
   });
 } else {
-  const server = http.createServer(serve);
+  const { CERT_FILE, KEY_FILE, LISTEN } = process.env;
+  const server = CERT_FILE
+    ? https.createServer({ cert: fs.readFileSync(CERT_FILE), key: fs.readFileSync(KEY_FILE) }, serve)
+    : http.createServer(serve);
   server.keepAliveTimeout = Number(process.env.KEEP_ALIVE_MS);
   server.keepAliveTimeoutBuffer = 0; // Node 24 adds a second without this
-  const [host, port] = process.env.LISTEN.split(':');
-  server.listen(Number(port), host);
+  const [host, port] = LISTEN.split(':');
+  server.listen(port ? { host, port: Number(port) } : { path: LISTEN });
 }
 
 function serve(request, response) {
   if (request.method !== 'POST') {
     response.end('ready');
+    return;
+  }
+  if (request.headers['rabbitmq-header-steps']) {
+    takeSteps(request, response);
     return;
   }
   const chunks = [];
@@ -49,6 +59,54 @@ function work(request, body, response) {
     if (first && command === 'die-after') die();
     response.end('x'.repeat(Number(request.headers['rabbitmq-header-answer'] ?? 2)));
   }, Number(request.headers['rabbitmq-header-sleep'] ?? 0));
+}
+
+async function takeSteps(request, response) {
+  const first = request.headers['delivery-attempt'] === '1';
+  let body = Buffer.alloc(0);
+  let reading; // a request that is answered before anything reads it is discarded
+
+  // Node tells a request nothing if its connection closes after the answer.
+  const { socket } = request;
+  const abort = () => request.complete || request.destroy(new Error('the body is incomplete'));
+  socket.once('close', abort);
+  request.on('error', () => {});
+
+  const steps = {
+    listen: () => { reading = buffer(request); reading.catch(() => {}); },
+    pause: () => { request.once('data', () => request.pause()); },
+    read: async () => { body = await (reading ?? buffer(request)); },
+    save: () => note('worked', request, body),
+    sleep: (milliseconds) => sleep(Number(milliseconds)),
+    header: (name, value) => response.setHeader(name, value),
+    print: (name) => print(response, page(name)),
+    answer: (status, name) => response.writeHead(Number(status), { 'Content-Length': page(name).length }).end(page(name)),
+    throw: () => { if (first) throw new Error('as the message asks'); },
+    die: () => first && die(),
+  };
+
+  note('received', request, body);
+  try {
+    for (const step of request.headers['rabbitmq-header-steps'].split(', ')) {
+      const [name, ...words] = step.split(' ');
+      await steps[name](...words);
+    }
+    response.end();
+  } catch {
+    if (!response.writableEnded) response.destroy();
+  }
+  socket.off('close', abort);
+  note('ended', request, body);
+}
+
+// print fails once the client has hung up, as stream.pipeline does.
+function print(response, content) {
+  if (response.destroyed) throw new Error('the client has hung up');
+  response.write(content);
+}
+
+function page(name) {
+  return fs.readFileSync(`${name}.page`);
 }
 
 function note(event, request, body) {
