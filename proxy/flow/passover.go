@@ -20,7 +20,7 @@ func (t *throttle) notePauseLocked(before brake.State) {
 	after := t.brake.State()
 	pause := time.Until(after.Next)
 	wasPaused := before.Level == brake.All && time.Now().Before(before.Next)
-	if after.Level != brake.All || pause <= 0 || wasPaused {
+	if t.brake.InForce() != brake.All || pause <= 0 || wasPaused {
 		return
 	}
 
@@ -52,7 +52,7 @@ func (t *throttle) movableLocked() (movable []*list.Element) {
 
 // passesOverLocked reports whether the next slot goes to the newest waiter. If the oldest cannot move, it keeps its turns.
 func (t *throttle) passesOverLocked() bool {
-	return t.pauseIsLong && t.brake.Level() == brake.All && t.oldestLocked().candidate.IsMovable()
+	return t.pauseIsLong && t.brake.InForce() == brake.All && t.oldestLocked().candidate.IsMovable()
 }
 
 // newestLocked returns the waiter whose message was first seen last. The first waiter must be a candidate.

@@ -120,7 +120,7 @@ func (t *throttle) cancelWait(w *waiter, element *list.Element) {
 
 // heldTooLongLocked reports whether the brake holds all messages, and a wait has exceeded maxSlotWait.
 func (t *throttle) heldTooLongLocked(since time.Time) bool {
-	return t.brake.Level() == brake.All && time.Since(since) > maxSlotWait
+	return t.brake.InForce() == brake.All && time.Since(since) > maxSlotWait
 }
 
 // release frees a worker slot.
@@ -231,8 +231,8 @@ func (t *throttle) limitLocked() (limit int, risesIn time.Duration) {
 		limit, risesIn = t.advanceRampLocked()
 	}
 
-	if allowed, pauseLeft := t.brake.Slots(); allowed <= limit {
-		return allowed, pauseLeft
+	if allowed, recheckIn := t.brake.Slots(); allowed <= limit {
+		return allowed, recheckIn
 	}
 	return limit, risesIn
 }

@@ -307,6 +307,20 @@ func conditionCases() map[string]conditionCase {
 			"brake", consumed,
 			[]string{"answers 404, so retries are held", "only bad messages", "New messages are sent at once"},
 		},
+		"brake lets go before a TTL ends": {
+			func(s snapshot) {
+				s.Brake = &status.Brake{Holds: "all", LetGo: "expiry", Failure: brake.Failure, Hint: brake.Hint}
+			},
+			"brake", slowed,
+			[]string{"answers 404", "TTL or their own expiration", "can become dead letters"},
+		},
+		"brake lets go near a length limit": {
+			func(s snapshot) {
+				s.Brake = &status.Brake{Holds: "retries", LetGo: "length", Failure: brake.Failure, Hint: brake.Hint}
+			},
+			"brake", consumed,
+			[]string{"answers 404", "near its length limit", "can become dead letters"},
+		},
 
 		"binding fails": {func(s snapshot) { s.Bindings = &refused }, "bindings", consumed, []string{"RABBITMQ_BIND fails", "dial tcp: refused"}},
 		"nothing to bind": {

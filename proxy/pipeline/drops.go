@@ -35,8 +35,9 @@ func (w *wiring) leavesMessagesWaiting() bool {
 	}
 
 	// Under ORDERING, a held retry holds the messages behind it.
-	braking := w.limiter.Holds.State()
-	return braking.Holding && (braking.Level == brake.All || w.cfg.Ordering.Enabled())
+	level := w.limiter.Holds.InForce()
+	stopsTheQueue := level == brake.All || level == brake.Retries && w.cfg.Ordering.Enabled()
+	return stopsTheQueue && w.limiter.Holds.State().Holding
 }
 
 // peerTakesOver reports whether a healthy replica gets the messages that this one leaves.

@@ -8,6 +8,7 @@ import (
 
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/base/remedy"
+	"rabbitonce/proxy/internal/request/brake"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/request/proxyprobe"
 	"rabbitonce/proxy/internal/request/refusal"
@@ -32,17 +33,27 @@ const heldRetriesEffect = "Either the service is broken, or only bad messages ha
 const yieldingEffect = "This replica leaves the messages to the queue's other consumers. " +
 	"After each pause of up to 5 minutes it asks for one message. The first success releases the brake."
 
+// letGoEffects say why the brake has let go, and what it still holds.
+var letGoEffects = map[brake.Drop]string{
+	brake.ByExpiry: "The broker would soon drop the waiting messages, because of the queue's TTL or their own expiration. " +
+		"So new messages are sent at full speed, and with ORDERING retries too. ",
+	brake.ByLength: "The broker would soon drop or refuse messages, because the queue is near its length limit. " +
+		"So while it is near that limit, messages and retries are sent at full speed. ",
+}
+
+const letGoRisk = "Those that fail can become dead letters, which you can retry later. The first success releases the brake."
+
 // brakeOn returns a notice if the queue holds retries or all messages, because too many failed in a row.
 func brakeOn(s *Snapshot) *Notice {
-	brake := s.Brake
-	if brake == nil {
+	state := s.Brake
+	if state == nil {
 		return nil
 	}
 
-	cause := brake.Failure.Cause()
-	details := fmt.Sprintf("%d in a row; the last: %s", brake.InARow, brake.Last)
-	if time.Now().Before(brake.Next) {
-		details += "; next attempt at " + Clock(brake.Next) + " or later"
+	cause := state.Failure.Cause()
+	details := fmt.Sprintf("%d in a row; the last: %s", state.InARow, state.Last)
+	if time.Now().Before(state.Next) {
+		details += "; next attempt at " + Clock(state.Next) + " or later"
 	} else {
 		details += "; next attempt as soon as one is due"
 	}
@@ -57,14 +68,14 @@ func brakeOn(s *Snapshot) *Notice {
 		What:      "the brake is on: too many messages failed in a row",
 		Cause:     cause,
 		Meanwhile: brakeEffect,
-		Advice:    remedy.Prose(answer.Sentence(brake.Hint)) + brakeCommands,
+		Advice:    remedy.Prose(answer.Sentence(state.Hint)) + brakeCommands,
 		Said:      details,
-		Since:     brake.Since,
+		Since:     state.Since,
 	}
-	if why := brake.Failure.WhyUnknown; why.IsOwnLimit() {
+	if why := state.Failure.WhyUnknown; why.IsOwnLimit() {
 		notice.Advice = remedy.Prose(s.Repeats.Settings.Advice(why)) + brakeCommands
 	}
-	if brake.Holds == "retries" {
+	if state.Holds == "retries" {
 		notice.Severity = SeverityWarning // new messages are not slowed down
 		notice.What = "the brake is on for retries: too many attempts failed in a row"
 		notice.Meanwhile = heldRetriesEffect
@@ -74,11 +85,20 @@ func brakeOn(s *Snapshot) *Notice {
 		}
 	}
 
-	if !strings.Contains(brake.Hint, "FORWARD_HEALTH_PATH") {
+	if state.LetGo != "" {
+		notice.What = "the brake has let go: too many attempts failed in a row, but the queue cannot wait"
+		notice.Cause = cause
+		notice.Meanwhile = letGoEffects[brake.Drop(state.LetGo)] + letGoRisk
+		notice.Page = "3-run/brake.md#queues-that-drop-messages"
+	} else if s.Drops.Retention.IsLimited() {
+		notice.Meanwhile += " The brake lets go if the broker would soon drop messages."
+	}
+
+	if !strings.Contains(state.Hint, "FORWARD_HEALTH_PATH") {
 		notice.Advice += s.healthPathAdvice()
 	}
 
-	if brake.Yielding {
+	if state.Yielding {
 		notice.Meanwhile = yieldingEffect
 	} else if s.hasHealthyPeer() {
 		notice.Advice += " If only this replica's service is broken, `rabbitonce pause QUEUE` leaves the messages to the other replicas."

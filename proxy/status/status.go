@@ -149,6 +149,9 @@ type Brake struct {
 
 	Yielding bool `json:"yielding,omitempty"` // the replica leaves the messages to the queue's other consumers
 
+	// LetGo is "expiry" or "length" if the brake holds less than Holds says, because the broker would drop messages.
+	LetGo string `json:"let_go,omitempty"`
+
 	Failure failure.Failure `json:"-"` // the failure that Last describes
 }
 

@@ -24,8 +24,8 @@ type Guard struct {
 	verdict atomic.Pointer[Verdict]
 	members atomic.Pointer[members.Reading] // nil until the first reading
 
-	sourceReady atomic.Int64 // see LearnReady
-	deadLetters *capacity    // nil if no reading will come
+	contents    contents
+	deadLetters *capacity // nil if no reading will come
 
 	mu      sync.Mutex
 	reading *Reading
@@ -60,20 +60,6 @@ func (g *Guard) Learn(queue Declared, version int) {
 		g.broker.Queues[queue.Name] = queue
 		g.broker.Version = version
 	})
-}
-
-// LearnReady takes a count of the messages that are ready in the source queue.
-func (g *Guard) LearnReady(ready int) { g.sourceReady.Store(int64(ready)) }
-
-// IsNearlyFull reports whether the source queue, as of the latest LearnReady, may lack room for a prefetch of messages.
-// AMQP does not report a queue's bytes. All bodies are taken to have bodySize, so that limit gets a wider margin.
-func (g *Guard) IsNearlyFull(bodySize int) bool {
-	limits := &g.Verdict().Source
-	messages := g.sourceReady.Load() + int64(g.queue.Prefetch)
-
-	nearLength := messages >= limits.fullAtLength-limits.fullAtLength/10
-	nearBytes := messages*int64(bodySize) >= limits.fullAtBytes/2
-	return nearLength || nearBytes
 }
 
 // learnPolicies updates the verdict with a new reading.

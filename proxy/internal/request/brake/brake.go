@@ -42,6 +42,7 @@ type Brake struct {
 	mu        sync.Mutex
 	proven    bool // a message has succeeded since the process started
 	turnTaken bool // a retry has the turn
+	drops     drops
 	streak
 }
 
@@ -60,6 +61,9 @@ type streak struct {
 	newestNext bool
 
 	expectedAt time.Time // when the last of the waiting retries returns
+
+	relieved          bool      // see SetRelieved
+	passedNearLimitAt time.Time // when a message last failed that passed because of a length limit
 }
 
 // New returns a brake that comes on after this many failures in a row, or never for 0.
@@ -67,9 +71,10 @@ func New(after int) *Brake { return &Brake{after: after} }
 
 // State is a snapshot of a Brake.
 type State struct {
-	Level     Level
-	Proven    bool // a message has succeeded since the process started
-	InARow    int  // failures
+	Level     Level // what the failures call for
+	LetGo     Drop  // why the brake holds less than that
+	Proven    bool  // a message has succeeded since the process started
+	InARow    int   // failures
 	Since     time.Time
 	Next      time.Time // when a held message may be tried
 	NextRetry time.Time // when a retry may be tried; never before Next
@@ -88,19 +93,27 @@ func (b *Brake) State() State {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
+	inForce := b.inForceLocked()
 	state := State{
 		Level:      b.level,
+		LetGo:      b.letGoLocked(),
 		Proven:     b.proven,
 		InARow:     b.failures,
 		Since:      b.since,
 		Next:       b.retryPause.until,
 		NextRetry:  b.retryPause.until,
 		Holding:    b.isHoldingLocked(),
-		NewestNext: b.newestNext,
+		NewestNext: b.newestNext && inForce == All,
 	}
-	if b.level == All {
+
+	switch inForce {
+	case All:
 		state.Next = b.fullPause.until
+	case Off: // no pause applies
+		state.Next = b.since
+		state.NextRetry = b.since
 	}
+
 	if state.Next.After(state.NextRetry) {
 		state.NextRetry = state.Next
 	}
@@ -131,7 +144,7 @@ func (b *Brake) expectLocked(wait time.Duration) {
 	}
 }
 
-// Level returns what the brake holds now.
+// Level returns what the failures call for. The brake holds less if it has let go: see [Brake.InForce].
 func (b *Brake) Level() Level {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -139,17 +152,20 @@ func (b *Brake) Level() Level {
 	return b.level
 }
 
-// Slots returns how many messages may be in progress now. During a pause that is 0, and pauseLeft is set.
-func (b *Brake) Slots() (limit int, pauseLeft time.Duration) {
+// Slots returns how many messages may be in progress now, which is 0 during a pause. If time alone may raise that limit,
+// recheckIn says when to ask again.
+func (b *Brake) Slots() (limit int, recheckIn time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
 	switch {
+	case b.dueDropLocked() != NoDrop:
+		return math.MaxInt, 0
 	case b.level == All:
 		if left := time.Until(b.fullPause.until); left > 0 {
-			return 0, left
+			return 0, b.recheckInLocked(left)
 		}
-		return 1, 0
+		return 1, b.recheckInLocked(0)
 	case b.proven || b.after == 0:
 		return math.MaxInt, 0
 	case b.level == Retries: // only costly failures can still add dead letters
@@ -247,7 +263,12 @@ func (b *Brake) countLocked(a Attempt, kind Kind) {
 		b.failedKeys = append(b.failedKeys, a.Key)
 	}
 
-	hasBudget := !b.proven && b.after > 0
+	drop := b.dueDropLocked()
+	if drop == ByLength {
+		b.passedNearLimitAt = time.Now()
+	}
+
+	hasBudget := !b.proven && b.after > 0 && drop == NoDrop
 	if hasBudget && (costly || exhausts(a, kind)) {
 		b.budget.spend()
 	}

@@ -23,10 +23,21 @@
 //
 // While all messages are held, they move to the back of the queue, so that a good one behind them gets a turn. Nothing
 // is passed over while the brake passes one message a second, or with batches, ORDERING, DEDUP_MODE=observe or
-// DEDUP_ON_MISSING_ID=forward. The same holds under a TTL, or a length limit that drops messages. With reject-publish,
-// it holds from 90% of max-length, or from an estimated half of max-length-bytes, because a full queue would not take
-// the messages back. A policy's limit is known only with RABBITMQ_MANAGEMENT_URL.
+// DEDUP_ON_MISSING_ID=forward. The same holds near a length limit, because a full queue would not take the messages back.
 //
 // Bad messages with a higher priority come back in front of the good ones, which can then wait for ten minutes or more.
 // The same can happen on RabbitMQ 3.10, if several replicas serve a queue with a single active consumer.
+//
+// # Letting go
+//
+// A dead letter can be retried, but a message that the broker has dropped is gone. So unless another consumer takes
+// the waiting messages, the brake lets go (letgo.go):
+//
+//   - Under a TTL or an expiration, it holds only retries once it has been on for half of that time, or until an hour
+//     before its end. Under ORDERING it then holds nothing.
+//   - Near a length limit, it holds nothing.
+//
+// It goes on counting failures, so the status keeps its notice. A policy's limit is known only with
+// RABBITMQ_MANAGEMENT_URL. Letting go at once would be simpler, but under a TTL of a day, a broken release of two hours
+// would then turn every message into a dead letter, although none was in danger.
 package brake

@@ -15,7 +15,8 @@ func (b *Brake) Admit(a Attempt) (turn Turn, admitted bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	if b.level == Off || b.level == Retries && a.isOverdue() {
+	level := b.inForceLocked()
+	if level == Off || level == Retries && a.isOverdue() {
 		return Turn{}, true
 	}
 	if b.holdsRetriesLocked() {
@@ -35,7 +36,7 @@ func (b *Brake) HoldsRetries() bool {
 }
 
 func (b *Brake) holdsRetriesLocked() bool {
-	return b.level != Off && (b.turnTaken || b.retryPause.isRunning())
+	return b.inForceLocked() != Off && (b.turnTaken || b.retryPause.isRunning())
 }
 
 // IsHeld reports whether t has the turn.

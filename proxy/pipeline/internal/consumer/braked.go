@@ -49,6 +49,7 @@ func (q *Source) watchBrake(ctx context.Context, s *Session) {
 		}
 
 		q.checkPeers(ctx, s.Consumer.Count)
+		q.checkDrops(ctx, s)
 
 		switch {
 		case q.peers.working && q.isYieldDue():
@@ -80,7 +81,6 @@ func (q *Source) checkPeers(ctx context.Context, count func(context.Context) (re
 	if err != nil {
 		return // the next session, or this one, reports what is wrong
 	}
-	q.Loop.Guard.LearnReady(ready) // decides whether the brake may pass messages over
 
 	// A single active consumer cannot take its place back from a program that hangs.
 	isFinal := q.Loop.Guard.Verdict().HasSingleActiveConsumer()

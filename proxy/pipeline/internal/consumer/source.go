@@ -155,6 +155,7 @@ func (q *Source) Receive(arrival message.Arrival) {
 	arrival.Expiry = message.ExpiryOf(arrival.Delivery, q.Limits().MessageTTL)
 	arrival.Delivered = message.RoutingKeysOf(arrival.Delivery)
 	delivered := route{exchange: arrival.Delivery.Exchange, key: arrival.Delivery.RoutingKey}
+	q.learnOfDrops(arrival.Delivery)
 
 	firstSeen, seenBefore := message.Restore(q.Cfg.Name, arrival.Delivery)
 	arrival.FirstSeen = firstSeen

@@ -20,7 +20,9 @@ func (q *Source) Watch(ctx context.Context, s *Session) {
 	q.observe(ctx, s)
 	q.Lost.Watch(ctx, &s.WaitGroup, s.Deliveries.Load)
 
-	if !q.Cfg.Ordering.Enabled() {
+	if q.Cfg.Ordering.Enabled() { // it never yields to another consumer
+		backoff.Every(ctx, brakeCheckInterval, &s.WaitGroup, func() { q.checkDrops(ctx, s) })
+	} else {
 		q.watchBrake(ctx, s)
 	}
 

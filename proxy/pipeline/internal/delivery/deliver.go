@@ -74,7 +74,7 @@ func (d *Deliverer) Deliver(drainCtx context.Context, arrival message.Arrival) {
 		case message.KindHold:
 			next = d.Waits.HoldForBrake(drainCtx, m, brakeHolder{d}, d.Limiter.Holds)
 		case message.KindAwaitBudget:
-			next = d.Waits.Hold(drainCtx, m, budgetHolder{d}, d.Limiter.Holds.Level())
+			next = d.Waits.Hold(drainCtx, m, budgetHolder{d}, d.Limiter.Holds.InForce())
 		}
 	}
 	m.MarkEntered() // lets the consumer start another delivery, if no attempt has done so

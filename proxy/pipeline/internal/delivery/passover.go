@@ -1,9 +1,6 @@
 package delivery
 
-import (
-	"rabbitonce/proxy/internal/rabbit/policy"
-	"rabbitonce/proxy/internal/request/brake"
-)
+import "rabbitonce/proxy/internal/request/brake"
 
 // asCandidate returns the context in which the attempt waits for a worker slot of its own.
 func (a *Attempt) asCandidate() *brake.Candidate {
@@ -16,17 +13,14 @@ func (a *Attempt) asCandidate() *brake.Candidate {
 	return &a.candidate
 }
 
-// MayBePassedOver implements [brake.Delivery]. The message would travel as a copy. That loses its position, the broker
-// may drop it from a backlog or keep it out of a full queue, and only a claim keeps a second copy from repeating the work.
+// MayBePassedOver implements [brake.Delivery]. The message would travel as a copy. That loses its position, a full
+// queue would keep it out or drop another message for it, and only a claim keeps a second copy from repeating the work.
 func (a *Attempt) MayBePassedOver() bool {
 	d := a.deliverer
 	m := a.Message
-	limits := &d.Guard.Verdict().Source
 
 	keepsPosition := d.Cfg.Ordering.Enabled() || d.Cfg.Forward.Batches() || m.Job.InWorkQueue || m.Job.Following
-	mayBeDropped := m.HasTTL() || limits.MaxLength != policy.NoLimit || limits.MaxBytes != policy.NoLimit
-	mayBeKeptOut := d.Guard.IsNearlyFull(len(m.Body))
-	return !keepsPosition && !mayBeDropped && !mayBeKeptOut && requiresID(d.Cfg)
+	return !keepsPosition && !d.Guard.IsNearlyFull() && requiresID(d.Cfg)
 }
 
 // MarkEntered implements [brake.Delivery].

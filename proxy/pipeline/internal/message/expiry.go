@@ -28,6 +28,19 @@ func ExpiryOf(d *broker.Delivery, queueTTL time.Duration) Expiry {
 	return ExpiryAllowed
 }
 
+// ExpirationOf returns the expiration of a delivery, if it has one.
+func ExpirationOf(d *broker.Delivery) (expiration time.Duration, ok bool) {
+	if d.Expiration == "" {
+		return 0, false
+	}
+
+	milliseconds, err := strconv.ParseInt(d.Expiration, 10, 64)
+	if err != nil || milliseconds > policy.Never.Milliseconds() {
+		return 0, false
+	}
+	return time.Duration(milliseconds) * time.Millisecond, true
+}
+
 // MarkBegun notes that work on the message has begun, so that it must no longer expire.
 func (m *Message) MarkBegun() {
 	if m.Expiry == ExpiryAllowed {
@@ -46,8 +59,8 @@ func (m *Message) IsExpiredCall() bool {
 	}
 
 	// An expiration of 0 is no time limit. It asks for a consumer that takes the message at once, as this one has.
-	milliseconds, err := strconv.ParseInt(m.Expiration, 10, 64)
-	return err == nil && milliseconds > 0 && time.Since(m.Received).Milliseconds() > milliseconds
+	expiration, ok := ExpirationOf(m.Delivery)
+	return ok && expiration > 0 && time.Since(m.Received).Truncate(time.Millisecond) > expiration
 }
 
 // HasTTL reports whether the message, or the original of which it is a copy, can expire.

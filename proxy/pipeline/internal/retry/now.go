@@ -91,7 +91,7 @@ func (t trial) IsHolding() bool { return t.isRunning() && t.Holder.IsHolding() }
 func (w *Waits) HoldForBrake(drainCtx context.Context, m *message.Message, holder Holder, holds *brake.Brake) message.Next {
 	afterRetryNow := trial{Holder: holder, hastener: w.Hastener, holds: holds}
 	if !afterRetryNow.isRunning() {
-		return w.Hold(drainCtx, m, holder, holds.Level())
+		return w.Hold(drainCtx, m, holder, holds.InForce())
 	}
 
 	withdrawOffer := m.Position.OfferBody(m)

@@ -66,13 +66,15 @@ func TestBrokenUnderLimits(t *testing.T) {
 		settings  string
 		version   string // for order, the consumer timeout must close the channel
 		prepare   func(*day)
+		letsGo    bool // the brake does not limit the dead letters
 	}{
-		"message TTL":    {arguments: amqp.Table{"x-message-ttl": int64(10_000)}},
-		"length limit":   {arguments: amqp.Table{"x-max-length": int64(20)}},
-		"delivery limit": {arguments: amqp.Table{"x-delivery-limit": int64(2)}},
-		"RETRY_MAX_AGE":  {settings: "RETRY_MAX_AGE=5m"},
-		"ORDERING":       {settings: byCustomer, version: "4.0.5"},
-		"no wait queues": {prepare: forbidWaitQueues, settings: "RETRY_MAX_ATTEMPTS=20"},
+		"message TTL":          {arguments: amqp.Table{"x-message-ttl": int64(10_000)}},
+		"length limit":         {arguments: amqp.Table{"x-max-length": int64(20)}, letsGo: true},
+		"distant length limit": {arguments: amqp.Table{"x-max-length": int64(10_000)}},
+		"delivery limit":       {arguments: amqp.Table{"x-delivery-limit": int64(2)}},
+		"RETRY_MAX_AGE":        {settings: "RETRY_MAX_AGE=5m"},
+		"ORDERING":             {settings: byCustomer, version: "4.0.5"},
+		"no wait queues":       {prepare: forbidWaitQueues, settings: "RETRY_MAX_ATTEMPTS=20"},
 	} {
 		options := world.Options{
 			Broker:    fakebroker.Options{Version: cmp.Or(c.version, "4.3.6")},
@@ -88,7 +90,9 @@ func TestBrokenUnderLimits(t *testing.T) {
 				d.deploy()
 				d.publish("good", 20)
 				time.Sleep(35 * time.Minute) // past the broker's consumer timeout
-				d.wantDeadLettersBelow(10 * replicas)
+				if !c.letsGo {
+					d.wantDeadLettersBelow(10 * replicas)
+				}
 
 				d.failWith(everyMessage(flawless))
 				time.Sleep(15 * time.Minute)

@@ -34,6 +34,7 @@ const (
 type day struct {
 	*world.World
 	t        *testing.T
+	complain func(format string, args ...any) // of a repeat or a wrong order; is called with mu held
 	ordered  bool
 	replicas []*world.Replica
 	starts   int
@@ -56,22 +57,28 @@ func runDay(t *testing.T, name string, replicas int, options world.Options, test
 	options.Log = func(string) *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 	world.RunCase(t, fmt.Sprintf("%s, replicas %d", name, replicas), options, func(t *testing.T, w *world.World) {
-		d := &day{
-			World:     w,
-			t:         t,
-			ordered:   ordered,
-			replicas:  make([]*world.Replica, replicas),
-			published: map[string]time.Time{},
-			waits:     map[string]time.Duration{},
-			finished:  map[string]bool{},
-			lastOfKey: map[string]int{},
-		}
-		d.failWith(everyMessage(flawless))
-		w.Handle(d.answer)
-
+		d := newDay(t, w, replicas, ordered)
 		test(d)
 		w.Want("messages that the broker dropped", len(w.Broker.Drops()), 0)
 	})
+}
+
+func newDay(t *testing.T, w *world.World, replicas int, ordered bool) *day {
+	d := &day{
+		World:     w,
+		t:         t,
+		complain:  t.Errorf,
+		ordered:   ordered,
+		replicas:  make([]*world.Replica, replicas),
+		published: map[string]time.Time{},
+		waits:     map[string]time.Duration{},
+		finished:  map[string]bool{},
+		lastOfKey: map[string]int{},
+	}
+
+	d.failWith(everyMessage(flawless))
+	w.Handle(d.answer)
+	return d
 }
 
 func everyMessage(f flaw) func(world.Request) flaw { return func(world.Request) flaw { return f } }
@@ -124,14 +131,14 @@ func (d *day) answer(r world.Request) world.Reply {
 
 func (d *day) checkLocked(r world.Request) {
 	if d.finished[r.Body] && !r.Flagged { // a crash can cut off an answer
-		d.t.Errorf("%s was sent again after its success or rejection", r.Body)
+		d.complain("%s was sent again after its success or rejection", r.Body)
 	}
 
 	class, number, _ := strings.Cut(r.Body, "-")
 	sequence, _ := strconv.Atoi(number)
 	key := customerOf(class, sequence)
 	if d.ordered && sequence < d.lastOfKey[key] {
-		d.t.Errorf("%s was sent after number %d of its key", r.Body, d.lastOfKey[key])
+		d.complain("%s was sent after number %d of its key", r.Body, d.lastOfKey[key])
 	}
 	d.lastOfKey[key] = sequence
 }

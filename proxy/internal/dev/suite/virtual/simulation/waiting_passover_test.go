@@ -13,8 +13,11 @@ const parkedDeliveries = `rabbitonce_deliveries_total{outcome="parked"}`
 
 func TestWaitingBehindARunThatIsPassedOver(t *testing.T) {
 	for name, options := range map[string]world.Options{
-		"defaults":       {},
-		"delivery limit": {Arguments: amqp.Table{"x-delivery-limit": int64(2)}},
+		"defaults":               {},
+		"delivery limit":         {Arguments: amqp.Table{"x-delivery-limit": int64(2)}},
+		"a TTL of 5 minutes":     {Arguments: amqp.Table{"x-message-ttl": int64(300_000)}},
+		"a TTL of a day":         {Arguments: amqp.Table{"x-message-ttl": int64(86_400_000)}},
+		"a distant length limit": {Arguments: amqp.Table{"x-max-length": int64(10_000)}},
 	} {
 		runDay(t, name, 1, options, func(d *day) {
 			d.failWith(badMessages("422"))
@@ -32,7 +35,6 @@ func TestWaitingBehindARunThatIsPassedOver(t *testing.T) {
 
 func TestWaitingMessagesStayIfAMoveCouldHarmThem(t *testing.T) {
 	for name, options := range map[string]world.Options{
-		"message TTL":  {Arguments: amqp.Table{"x-message-ttl": int64(3_600_000)}},
 		"length limit": {Arguments: amqp.Table{"x-max-length": int64(30)}},
 		"ORDERING":     {Environ: []string{byCustomer}},
 		"observe mode": {Environ: []string{"DEDUP_MODE=observe"}},

@@ -1,0 +1,174 @@
+package simulation
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/dev/kit/world"
+)
+
+// These tests show when the brake lets go on a queue that drops messages, and when it does not. Each day fails if the
+// broker has dropped a message.
+
+func withTTL(ttl time.Duration) world.Options {
+	return world.Options{Arguments: amqp.Table{"x-message-ttl": ttl.Milliseconds()}}
+}
+
+func (d *day) wantLetGo(want string) {
+	d.t.Helper()
+
+	brake := d.replicas[0].Status().Queues[0].Brake
+	if brake == nil {
+		d.t.Fatal("the status does not show the brake")
+	}
+	d.Want("why the brake has let go", brake.LetGo, want)
+}
+
+func TestBrokenReleaseUnderATTL(t *testing.T) {
+	for _, c := range rows([]struct{ ttl, letsGoAt time.Duration }{
+		{ttl: 5 * time.Minute, letsGoAt: 150 * time.Second},
+		{ttl: time.Hour, letsGoAt: 30 * time.Minute},
+		{ttl: 3 * time.Hour, letsGoAt: 2 * time.Hour},
+	}) {
+		for _, replicas := range sample(randomFor(t, c), 1, 2) {
+			runDay(t, c.ttl.String(), replicas, withTTL(c.ttl), func(d *day) {
+				d.failWith(everyMessage("422"))
+				d.publish("good", 100)
+				d.deploy()
+
+				d.Until(c.letsGoAt - 5*time.Second)
+				d.wantLetGo("")
+				deadLetters, _ := d.Broker.Count(world.DeadLetterQueue)
+				d.Want("the brake has held messages back", deadLetters < 80, true)
+
+				d.Until(c.letsGoAt + 30*time.Second)
+				d.wantLetGo("expiry")
+				d.WantQueue(world.DeadLetterQueue, 100, 0)
+			})
+		}
+	}
+}
+
+func TestBrokenReleaseUnderATTLKeepsItsRetriesHeld(t *testing.T) {
+	runDay(t, "broken connections", 1, withTTL(2*time.Minute), func(d *day) {
+		d.failWith(everyMessage(breaks))
+		d.publish("good", 40)
+		d.deploy()
+
+		d.Until(4 * time.Minute)
+		d.wantLetGo("expiry")
+		d.WantQueue(world.DeadLetterQueue, 0, 0)
+		d.Want("each message was sent, and few were sent again", len(d.Requests()) >= 40 && len(d.Requests()) < 50, true)
+
+		d.failWith(everyMessage(flawless))
+		d.wantWaitsWithin(15 * time.Minute)
+	})
+}
+
+func TestBrokenReleaseThatLosesNothingRaisesNoWarningOfDrops(t *testing.T) {
+	runDay(t, "a TTL of a minute", 1, withTTL(time.Minute), func(d *day) {
+		d.failWith(everyMessage("422"))
+		d.deploy()
+		d.publishGood(traffic{count: 120, gap: time.Second})
+
+		d.wantLetGo("expiry")
+		d.Want("a stop may have cost messages", d.replicas[0].Status().Queues[0].Drops.Latest != nil, false)
+	})
+}
+
+func TestBrokenReleaseNearALengthLimit(t *testing.T) {
+	const bodySize = 1000
+
+	for name, c := range map[string]struct {
+		limit amqp.Table
+		room  int // how many messages the brake may hold
+	}{
+		"messages":       {amqp.Table{"x-max-length": int64(1200)}, 200},
+		"reject-publish": {amqp.Table{"x-max-length": int64(1200), "x-overflow": "reject-publish"}, 200},
+		"bytes":          {amqp.Table{"x-max-length-bytes": int64(400 * bodySize)}, 200},
+	} {
+		runDay(t, name, 1, world.Options{Arguments: c.limit}, func(d *day) {
+			publish := func(count int) {
+				for range count {
+					m := d.newMessage("good")
+					m.Body = append(m.Body, strings.Repeat(" ", bodySize-len(m.Body))...)
+					d.PublishTo(world.Queue, m)
+					time.Sleep(100 * time.Millisecond)
+				}
+			}
+
+			d.failWith(everyMessage("422"))
+			d.deploy()
+
+			publish(c.room - 50)
+			d.wantLetGo("")
+			d.wantDeadLettersBelow(10)
+
+			publish(300)
+			d.wantLetGo("length")
+			ready, _ := d.Broker.Count(world.Queue)
+			d.Want("the queue has stopped growing", ready <= c.room+10, true)
+		})
+	}
+}
+
+func TestBrokenReplicaKeepsItsBrakeBesideAHealthyOne(t *testing.T) {
+	for name, options := range map[string]world.Options{
+		"TTL":          withTTL(time.Minute),
+		"length limit": {Arguments: amqp.Table{"x-max-length": int64(100)}},
+	} {
+		runDay(t, name, 2, options, func(d *day) {
+			d.failWith(func(r world.Request) flaw {
+				if r.Replica == "r1" {
+					return "422"
+				}
+				return flawless
+			})
+			d.deploy()
+
+			d.publishGood(traffic{count: 180, gap: time.Second})
+			d.wantLetGo("")
+			d.wantDeadLettersBelow(12)
+		})
+	}
+}
+
+// Each learns only after some seconds that the other is braked too.
+func TestBrokenReplicasDoNotRelyOnEachOther(t *testing.T) {
+	runDay(t, "a small length limit", 2, world.Options{Arguments: amqp.Table{"x-max-length": int64(20)}}, func(d *day) {
+		d.deploy()
+		d.warmUp()
+		d.failWith(badMessages("422"))
+		d.publish("bad", 4) // so that the dead-letter queue is ready
+		time.Sleep(5 * time.Second)
+
+		d.failWith(everyMessage("422"))
+		d.publishGood(traffic{count: 600, gap: 10 * time.Millisecond})
+		d.wantLetGo("length")
+	})
+}
+
+func TestBrokenReleaseIsBrakedAgainAfterOneShortLivedMessage(t *testing.T) {
+	runDay(t, "an expiration of ten seconds", 1, world.Options{}, func(d *day) {
+		d.failWith(everyMessage("422"))
+		d.deploy()
+
+		shortLived := d.newMessage("good")
+		shortLived.Expiration = strconv.Itoa(10_000)
+		d.PublishTo(world.Queue, shortLived)
+		d.publish("good", 5)
+
+		d.Until(10 * time.Second)
+		d.wantLetGo("expiry")
+
+		d.Until(6 * time.Minute)
+		d.publish("good", 50)
+		time.Sleep(time.Minute)
+		d.wantLetGo("")
+		d.wantDeadLettersBelow(12)
+	})
+}
