@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+	"golang.org/x/sync/errgroup"
 
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
@@ -42,6 +44,9 @@ type Consumer struct {
 	Queue     string
 	Prefetch  int
 
+	Concurrency int                                             // how many deliveries Run handles at once; 0 means 1
+	Dial        func(network, address string) (net.Conn, error) // of the broker; optional
+
 	ServiceURL string
 	Client     *http.Client
 
@@ -50,7 +55,7 @@ type Consumer struct {
 	Settled    func(*amqp.Delivery, Settlement) // optional; called after an ack or a reject
 }
 
-// Run handles one delivery at a time until ctx ends. It reconnects after every error.
+// Run handles deliveries until ctx ends. It reconnects after every error.
 func (c *Consumer) Run(ctx context.Context, handle Handler) {
 	for ctx.Err() == nil {
 		if err := c.consume(ctx, handle); err != nil && ctx.Err() == nil {
@@ -66,9 +71,19 @@ func (c *Consumer) consume(ctx context.Context, handle Handler) error {
 		return err
 	}
 	defer func() { _ = subscription.Connection.Close() }()
+
+	var workers errgroup.Group
+	for range max(c.Concurrency, 1) {
+		workers.Go(func() error { return c.work(ctx, subscription.Deliveries, handle) })
+	}
+	return workers.Wait()
+}
+
+// work handles one delivery at a time. It fails only if the channel has ended, which also ends the other workers.
+func (c *Consumer) work(ctx context.Context, deliveries <-chan amqp.Delivery, handle Handler) error {
 	for {
 		select {
-		case d, open := <-subscription.Deliveries:
+		case d, open := <-deliveries:
 			if !open {
 				return ErrCancelled
 			}
@@ -106,7 +121,12 @@ type Subscription struct {
 
 // Subscribe connects to the broker and starts consuming with manual acks.
 func (c *Consumer) Subscribe() (*Subscription, error) {
-	connection, err := amqp.DialConfig(c.BrokerURL, amqp.Config{Dial: amqp.DefaultDial(dialTimeout)})
+	dial := c.Dial
+	if dial == nil {
+		dial = amqp.DefaultDial(dialTimeout)
+	}
+
+	connection, err := amqp.DialConfig(c.BrokerURL, amqp.Config{Dial: dial})
 	if err != nil {
 		return nil, fmt.Errorf("dial broker: %w", err)
 	}

@@ -3,6 +3,7 @@
 // TestSimulation runs several replicas under random faults and checks the guarantees: see `make simulate`.
 // TestBatchSimulation does so with FORWARD_BATCH.
 // TestApplicationSimulation does so with an application that has no inbox, and judges by its books. Its files begin with app_.
+// TestPlainConsumerSimulation plays each schedule to a plain consumer too, and compares. Its files begin with plain_.
 // TestNothingIsLostUnannounced runs one replica under random policies, pauses, outages and listings, and accounts for every message.
 // TestRetriedMessageSurvivesATeamsDeadLetterExchange tries every kind of dead-letter exchange, and follows the remedies for each.
 //

@@ -58,6 +58,10 @@ type simResult struct {
 
 // simulate runs a schedule. It has to be called in a bubble.
 func simulate(t *testing.T, s *schedule, loud bool) simResult {
+	if s.comparison != nil {
+		return compareWithPlainConsumer(t, s, loud)
+	}
+
 	w := &simulation{
 		schedule: s, loud: loud, random: rand.New(rand.NewPCG(s.seed, 1)),
 		slots: make([]*replica, s.replicas), published: make(chan struct{}), store: storeState{away: map[string]int{}},

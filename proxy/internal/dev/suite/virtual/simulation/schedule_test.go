@@ -25,8 +25,9 @@ type schedule struct {
 	slowCommit bool
 	braked     bool
 	batches    bool
-	untrue     []string // the names of notices that must not appear
-	app        *appPlan // nil: the service follows the answers of the messages
+	untrue     []string    // the names of notices that must not appear
+	app        *appPlan    // nil: the service follows the answers of the messages
+	comparison *comparison // not nil: it replaces the messages, faults and pauses
 }
 
 // simMaxAttempts is RETRY_MAX_ATTEMPTS and FORWARD_UNKNOWN_MAX: more than what a message has to fail and all faults together

@@ -46,7 +46,8 @@ func featureSchedules() int { return max(schedules()/8, fewSchedules) }
 // service and store, in simulated time. A schedule that breaks a promise prints its seed.
 func TestSimulation(t *testing.T) { runSchedules(t, draw, schedules()) }
 
-func runSchedules(t *testing.T, draw func(seed uint64) *schedule, count int) {
+// runSchedules fails if one of the wanted events has happened in no schedule.
+func runSchedules(t *testing.T, draw func(seed uint64) *schedule, count int, wanted ...string) {
 	if *simSeed != 0 {
 		replay(t, draw(*simSeed))
 		return
@@ -57,7 +58,15 @@ func runSchedules(t *testing.T, draw func(seed uint64) *schedule, count int) {
 	t.Logf("%d schedules, the first is %d", count, first)
 
 	var total tally
-	t.Cleanup(func() { t.Logf("in all:%v", &total) })
+	t.Cleanup(func() {
+		t.Logf("in all:%v", &total)
+
+		for _, event := range wanted {
+			if !t.Failed() && !total.has(event) {
+				t.Errorf("in no schedule: %s", event)
+			}
+		}
+	})
 
 	var next atomic.Int64
 	var failed atomic.Int64

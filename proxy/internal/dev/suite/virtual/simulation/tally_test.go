@@ -26,6 +26,13 @@ func (t *tally) add(events []string) {
 	}
 }
 
+func (t *tally) has(event string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	return t.counts[event] > 0
+}
+
 func (t *tally) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
