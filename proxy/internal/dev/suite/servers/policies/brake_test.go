@@ -1,0 +1,47 @@
+//go:build e2e
+
+package policies
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/dev/kit/fixture"
+)
+
+// Catches: a brake that holds good messages behind invalid ones until the queue's TTL drops them.
+func TestGoodMessagesBehindInvalidOnesOutliveATTL(t *testing.T) {
+	t.Parallel()
+	const ttlMillis = 300_000
+
+	d := fixture.NewDeployment(t, nil)
+	d.Redeclare(d.Queue, d.Client.DeclareSource, amqp.Table{"x-message-ttl": ttlMillis})
+
+	statuses := map[string]int{}
+	for i := range 30 {
+		id := fmt.Sprint("invalid-", i)
+		statuses[id] = http.StatusUnprocessableEntity
+		d.Publish(id)
+	}
+
+	var good []string
+	for i := range 20 {
+		id := fmt.Sprint("good-", i)
+		statuses[id] = http.StatusNoContent
+		good = append(good, id)
+	}
+	d.Publish(good...)
+	d.AnswerByID(statuses)
+
+	r := d.Start()
+	r.WaitSettled("done", len(good))
+	for _, id := range good {
+		d.Posts(id, 1)
+	}
+
+	d.DeadLetters(30)
+	d.WantPosts(50)
+}
