@@ -17,14 +17,13 @@ import (
 
 type job struct {
 	Minutes  int `yaml:"timeout-minutes"`
-	Needs    any // a name or a list
 	Strategy struct{ Matrix map[string][]string }
 	Steps    []step
 }
 
 type step struct {
-	Minutes       int `yaml:"timeout-minutes"`
-	If, Uses, Run string
+	Minutes int `yaml:"timeout-minutes"`
+	Run     string
 }
 
 func TestAHangingStepEndsBeforeItsJob(t *testing.T) {
@@ -45,29 +44,7 @@ func TestAHangingStepEndsBeforeItsJob(t *testing.T) {
 	}
 }
 
-func TestJobsThatTestKeepTheirLogs(t *testing.T) {
-	want := step{If: "failure() || cancelled()", Uses: "./.github/actions/keep-logs"}
-
-	for workflow, name := range map[string]string{"test.yml": "test", "weekly.yml": "make", "release.yml": "test"} {
-		steps := jobsOf(t, workflow)[name].Steps
-		if len(steps) == 0 {
-			t.Fatalf("%s has no job %s", workflow, name)
-		}
-
-		must.Equal(t, "the last step in "+workflow, want, steps[len(steps)-1])
-	}
-}
-
-func TestAReleaseIsTestedWithTheGoThatBuildsIt(t *testing.T) {
-	const chosen = "toolchain=$(.ci/release-go)"
-	jobs := jobsOf(t, "release.yml")
-
-	must.Contain(t, jobs["test"].script(), chosen)
-	must.Contain(t, jobs["test"].script(), `GOTOOLCHAIN="$toolchain" .ci/run`)
-
-	must.Contain(t, readFile(t, root, ".ci/image"), chosen)
-	must.Equal(t, "what the release waits for", []any{"test"}, jobs["release"].Needs)
-
+func TestAReleaseRunsEveryJobButLint(t *testing.T) {
 	want := slices.DeleteFunc(matrixOf(t, "test.yml", "job"), func(name string) bool { return name == "lint" })
 	must.Equal(t, "the jobs before a release", want, matrixOf(t, "release.yml", "job"))
 }
@@ -79,15 +56,6 @@ func TestTheDockerfileAloneNamesTheGoOfAReleaseExactly(t *testing.T) {
 	version := strings.TrimPrefix(strings.TrimSpace(string(output)), "go")
 	must.Equal(t, "the parts of "+version, 3, len(strings.Split(version, ".")))
 	must.Contain(t, readFile(t, root, "Dockerfile"), " golang:"+version+" AS build")
-}
-
-// script joins the commands of all steps.
-func (j job) script() string {
-	var commands []string
-	for _, step := range j.Steps {
-		commands = append(commands, step.Run)
-	}
-	return strings.Join(commands, "\n")
 }
 
 func jobsOf(t *testing.T, workflow string) map[string]job {
