@@ -48,7 +48,7 @@ func TestDocsOutcomes(t *testing.T) {
 	var other4xx string
 	for _, row := range tableRows(t, "## Your answer decides") {
 		names = append(names, row[0])
-		if row[1] == "other 4xx" {
+		if strings.Contains(row[1], "4xx") {
 			other4xx = row[0]
 			continue
 		}
@@ -77,11 +77,11 @@ func TestDocsOutcomes(t *testing.T) {
 	}
 }
 
-// parseStatuses reads "200-299, 409"; "none" is none.
+// parseStatuses reads "200-299, 409"; a cell without a digit is none.
 func parseStatuses(t *testing.T, list string) []int {
 	t.Helper()
 	var statuses []int
-	if list == "none" {
+	if !strings.ContainsAny(list, "0123456789") {
 		return nil
 	}
 	for part := range strings.SplitSeq(list, ",") {

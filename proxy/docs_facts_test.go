@@ -4,10 +4,10 @@ import (
 	"testing"
 
 	"rabbitonce/proxy/internal/dev/kit/doctest"
-	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
-// Each case names the test on real servers that shows the fact. This test only wants the manual to keep it.
+// Each case names the test on real servers that shows the fact. This test only wants the manual to keep its numbers
+// and names, in any wording.
 func TestTheManualStatesWhatSlowTestsShow(t *testing.T) {
 	t.Parallel()
 
@@ -16,10 +16,10 @@ func TestTheManualStatesWhatSlowTestsShow(t *testing.T) {
 		terms         []string
 	}{
 		"MemoryOfManyQueues": {
-			"docs/5-reference/sizing.md", "## Memory", []string{"= 35 MB", "0.35 MB", "16 KB"},
+			"docs/5-reference/sizing.md", "## Memory", []string{"35 MB", "0.35 MB", "16 KB"},
 		},
 		"AConsumersRetryCountIsKept": {
-			"docs/2-adopt/migration-cases.md", "", []string{"`x-death`", "x-rabbitonce-parked-x-death"},
+			"docs/2-adopt/migration-cases.md", "", []string{"x-death", "x-rabbitonce-parked-x-death"},
 		},
 		"the migration's returned retries": {
 			"docs/2-adopt/migration-cases.md", "", []string{"x-rabbitonce-parked-routing-key", "x-rabbitonce-parked-exchange"},
@@ -31,7 +31,7 @@ func TestTheManualStatesWhatSlowTestsShow(t *testing.T) {
 			"docs/2-adopt/checklist.md", "", []string{"x-queue-type: quorum"},
 		},
 		"JSONBRewritesAPayloadAsTheManualSays": {
-			"docs/4-options/outbox.md", "## Publish", []string{"`jsonb`"},
+			"docs/4-options/outbox.md", "## Publish", []string{"jsonb"},
 		},
 		"ADeployBySymbolicLinkNeedsAReload": {
 			"docs/4-options/php-fpm.md", "## Deploying by symbolic link", []string{"systemctl reload"},
@@ -43,7 +43,7 @@ func TestTheManualStatesWhatSlowTestsShow(t *testing.T) {
 				text = doctest.Section(t, c.page, c.heading)
 			}
 
-			must.Contain(t, text, c.terms...)
+			doctest.Mention(t, text, c.terms...)
 		})
 	}
 }

@@ -3,6 +3,7 @@ package proxy
 import (
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,8 +15,8 @@ import (
 const recipeIndex = "docs/2-adopt/recipes/README.md"
 
 var (
-	// quotedExample matches a link to an example's file at the end of a paragraph, and the block that follows.
-	quotedExample = regexp.MustCompile("(?s)\\]\\(\\.\\./\\.\\./(examples/frameworks/[^)]+)\\):\n\n```\\w*\n(.*?)```")
+	// quotedExample matches a paragraph's last link to an example's file, and the block that follows.
+	quotedExample = regexp.MustCompile(".*\\]\\(\\.\\./\\.\\./(examples/frameworks/[^)]+)\\).*\n\n```\\w*\n((?s).*?)```")
 	recipeSetting = regexp.MustCompile(`(?m)^(\w+)=("[^"]*"|.*)`)
 	inboxTable    = regexp.MustCompile(`CREATE TABLE processed_messages[^;]*;`)
 	sqlSpacing    = regexp.MustCompile(`(\s|--.*)+`)
@@ -30,7 +31,7 @@ func TestRecipesHaveTheirPartsInOrder(t *testing.T) {
 			{"## The table", "](../../examples/inbox/table-postgresql.sql)"},
 			{"## The inbox", "](../../examples/frameworks/"},
 			{"## The route", "```"},
-			{"## The settings", "/rabbitonce.env):"},
+			{"## The settings", "/rabbitonce.env)"},
 			{"## Verify it", "```sh\nrabbitonce verify --env-file rabbitonce.env "},
 		} {
 			must.Contain(t, rest, part.heading)
@@ -60,7 +61,9 @@ func TestRecipesLinkTheTestedTables(t *testing.T) {
 func TestRecipesQuoteTheirExamples(t *testing.T) {
 	forEachRecipe(t, func(t *testing.T, page string) {
 		text := doctest.Read(t, page)
-		quotes := quotedExample.FindAllStringSubmatch(text, -1)
+		quotes := slices.DeleteFunc(quotedExample.FindAllStringSubmatch(text, -1), func(quote []string) bool {
+			return strings.HasPrefix(quote[2], "rabbitonce verify")
+		})
 
 		testedElsewhere := strings.Count(text, "```sh\nrabbitonce verify")
 		must.Equal(t, "blocks that name their file", strings.Count(text, "```")/2-testedElsewhere, len(quotes))

@@ -6,6 +6,7 @@ import (
 	"math/big"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -69,7 +70,7 @@ func TestRoundGivesEveryPriceItsCentsAndFloorDoesNot(t *testing.T) {
 	}
 
 	must.Equal(t, "wrong prices with round", 0, wrongPrices(`jq:[.*100|round]`))
-	must.Contain(t, manualPage(t), fmt.Sprintf(" %d of the 9,999 prices", wrongPrices(`jq:[.*100|floor]`)))
+	doctest.Mention(t, manualPage(t), strconv.Itoa(wrongPrices(`jq:[.*100|floor]`)), "9,999")
 }
 
 // programInPage matches a block of jq, or a program in FORWARD_BODY.
