@@ -109,46 +109,9 @@ func documentedProxy(t *testing.T) *process.Process {
 	return p
 }
 
-// selfExplanatoryLines are log messages to which a row in the manual would add nothing.
-var selfExplanatoryLines = []string{
-	"the outcome of a request is unknown, and the lookup was inconclusive: asking again later",
-	"headers of the message did not fit into its dead letter and were left out, the largest first",
-	"headers of the message did not fit into the request and were left out, the largest first",
-	"the brake was released on request: failures like the last one pass until a message succeeds",
-	"an unknown outcome was found to be done",
-	"FORWARD_HEADERS_FILE cannot be used: keeping the previous headers",
-	"the first message succeeded: LOG_LEVEL=debug logs every message",
-	"the probe reaches the service through its proxy: an outage will be noticed",
-	"policies are unchecked: to have the broker's policies checked, set RABBITMQ_MANAGEMENT_URL",
-	"policies can be read again",
-	"a danger to messages has ended",
-	"a redriven message was found to be done, and is not sent",
-	"no memory for a body now: it is fetched again when there is room",
-	"the brake is on: leaving the messages to the queue's other consumers",
-	"the brake's pause was ended on request: the next message is tried now",
-	"retrying now on request",
-	"drained: no message of the queue is in flight",
-	"the drain waits for running jobs",
-	"log level changed",
-	"redrive on request",
-	"a record was deleted on request",
-	"shutdown requested by POST /quit",
-}
-
-func TestSelfExplanatoryLinesAreLogged(t *testing.T) {
-	source := productSource(t)
-
-	for _, line := range selfExplanatoryLines {
-		if !strings.Contains(source, `"`+line+`"`) {
-			t.Errorf("nothing logs %q: remove it from selfExplanatoryLines", line)
-		}
-	}
-}
-
-// linesWithoutNeedOfARow returns the messages that explain themselves, or have a hint and are no errors.
-func linesWithoutNeedOfARow(t *testing.T) []string {
+// warningsWithHint returns the messages that have a hint and are no errors.
+func warningsWithHint(t *testing.T) (lines []string) {
 	t.Helper()
-	lines := slices.Clone(selfExplanatoryLines)
 	for _, message := range loggedMessages(t) {
 		if message.hasHint && !slices.Contains(message.levels, "Error") {
 			lines = append(lines, message.text)
@@ -157,28 +120,26 @@ func linesWithoutNeedOfARow(t *testing.T) []string {
 	return lines
 }
 
-// TestMonitoringPageQuotesLogLines: every message above debug is explained, by itself or by a row, and no row quotes a
+// TestLogPageExplainsWarningsAndErrors: every error has a row, and every warning a row or a hint. No row quotes a
 // message that is not logged. A row may end in "..." where the message goes on.
-func TestMonitoringPageQuotesLogLines(t *testing.T) {
+func TestLogPageExplainsWarningsAndErrors(t *testing.T) {
 	source := productSource(t)
 	rows := quotedRows(t, "docs/5-reference/logs.md", "")
-	logged := regexp.MustCompile(`\.(?:Info|Warn|Error)\(\s*"([^"]+)"`).FindAllStringSubmatch(source, -1)
+	logged := regexp.MustCompile(`\.(?:Warn|Error)\(\s*"([^"]+)"`).FindAllStringSubmatch(source, -1)
 	if len(logged) == 0 {
 		t.Fatal("no log line found in the source")
 	}
-	explained := linesWithoutNeedOfARow(t)
-	for _, m := range logged {
-		if slices.Contains(explained, m[1]) {
-			continue
-		}
-		quotes := func(row string) bool {
-			beginning, open := strings.CutSuffix(row, "...")
-			return m[1] == row || open && strings.HasPrefix(m[1], beginning)
-		}
-		if !slices.ContainsFunc(slices.Collect(maps.Keys(rows)), quotes) {
-			t.Errorf("docs/5-reference/logs.md does not list the log line %q: add a row, or a hint unless it is an error", m[1])
+
+	withHint := warningsWithHint(t)
+	for _, match := range logged {
+		message := loggedMessage{text: match[1]}
+		isListed := slices.ContainsFunc(slices.Collect(maps.Keys(rows)), message.isQuotedBy)
+
+		if !isListed && !slices.Contains(withHint, message.text) {
+			t.Errorf("docs/5-reference/logs.md does not list the log line %q: add a row, or a hint unless it is an error", message.text)
 		}
 	}
+
 	for row := range rows {
 		text := `"` + row + `"`
 		if beginning, open := strings.CutSuffix(row, "..."); open {

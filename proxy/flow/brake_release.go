@@ -32,7 +32,8 @@ func (l *Limiter) ReleaseBrake() {
 	last, released := l.throttle.releaseBrake()
 	if released {
 		l.opts.Log.Warn("the brake was released on request: failures like the last one pass until a message succeeds",
-			"last", last.String(), "at_most", exemptionTime.String())
+			"last", last.String(), "at_most", exemptionTime.String(),
+			"hint", "these messages can now become dead letters at full speed: if the service is at fault, pause the queue")
 	}
 }
 

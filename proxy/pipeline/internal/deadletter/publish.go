@@ -170,7 +170,9 @@ func (p *Publisher) publishOnce(drainCtx context.Context, m *message.Message, de
 
 	if len(leftOut) > 0 {
 		p.Log.Warn("headers of the message did not fit into its dead letter and were left out, the largest first",
-			"id", m.LogID(), "left_out", len(leftOut))
+			"id", m.LogID(), "left_out", len(leftOut),
+			"hint", "the dead letter's header x-rabbitonce-left-out names them: "+
+				"if the service needs them, publish the message again instead of retrying the dead letter")
 	}
 	return nil
 }

@@ -221,7 +221,8 @@ func (l *lookup) afterInconclusive(finding forward.Finding, lookupErr error) mes
 	retryLater := retry.AfterLookup(d.Cfg, m)
 	if finding != forward.StillWorking && !interrupted {
 		d.Log.Warn("the outcome of a request is unknown, and the lookup was inconclusive: asking again later",
-			"id", m.LogID(), "error", answer.ErrText(lookupErr), "pause", retryLater.Nominal.String())
+			"id", m.LogID(), "error", answer.ErrText(lookupErr), "pause", retryLater.Nominal.String(),
+			"hint", "the message is not sent again until a lookup answers: if this line repeats, repair what the error names")
 	}
 
 	a.ReleaseClaim()

@@ -119,7 +119,8 @@ func (s *Sender) send(post Post, attemptNumber int, outcomeUnknown bool) forward
 
 	if result.DroppedHeaders > 0 {
 		d.Log.Warn("headers of the message did not fit into the request and were left out, the largest first",
-			"id", a.Message.LogID(), "left_out", result.DroppedHeaders)
+			"id", a.Message.LogID(), "left_out", result.DroppedHeaders,
+			"hint", "if the service needs them, have the publisher put large values into the body")
 	}
 	return result
 }
