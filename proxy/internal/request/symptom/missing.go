@@ -11,6 +11,15 @@ import (
 //
 // Only the process that has parked a retry awaits it. A later one cannot know of a cancel, a rollback or a restored
 // store before its start, and would advise resending finished work.
+//
+// So these losses go unreported:
+//   - Those before a restart, a pause of all replicas, or the sight of a consumer that is no replica, and those whose
+//     record has reached the end of DEDUP_RETENTION. A lasting fault is reported with the next retry.
+//   - A single loss among many retries, because only a sample is awaited.
+//   - Messages without an unfinished record, such as those that the brake has passed over, and all messages under
+//     DEDUP_MODE=observe or DEDUP_ON_STORE_DOWN=forward.
+//   - Any in a queue that never runs empty. A lost retry then shows only as late work, and a lost message that the
+//     service has scheduled may not show at all.
 
 const (
 	// missingAfter outlasts two of the broker's periods of 3 minutes, within which it returns a message that the source
