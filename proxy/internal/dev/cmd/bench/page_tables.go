@@ -40,9 +40,8 @@ var pageTables = []pageTable{
 		},
 	},
 	{
-		title: "Compared with the standard load",
-		about: "Each figure is a ratio to the standard load, which each scenario measures anew. " +
-			"The *floor* is the cheapest consumer that deduplicates in Redis. It has no retries, metrics or error handling.",
+		title:    "Compared with the standard load",
+		about:    "Each figure is a ratio to the standard load, which each scenario measures anew.",
 		measures: []measure{speed, cost, peak},
 		relative: true,
 		rows: []pageRow{
@@ -53,7 +52,6 @@ var pageTables = []pageTable{
 			{"a jq program", "jq", "", programRabbitonce},
 			{"batches of 100, with a concurrency of 4", "batch-instant", "", programRabbitonce},
 			{"a plain Go consumer in place of rabbitonce", "standard", "", programBaseline},
-			{"the floor in place of rabbitonce", "standard", "", programFloor},
 		},
 	},
 	{
@@ -101,11 +99,5 @@ var pageTables = []pageTable{
 			{"PostgreSQL at 100 ms, concurrency 16", "round-trips", "PostgreSQL 100ms, 16 x 1", programRabbitonce},
 			{"PostgreSQL at 100 ms, 2 batches of 100", "round-trips", "PostgreSQL 100ms, 2 x 100", programRabbitonce},
 		},
-	},
-	{
-		title:    "Dead letters",
-		about:    "`dead-letters groups` reads the whole dead-letter queue.",
-		measures: []measure{commandTime, peak},
-		rows:     []pageRow{{"grouping 100,000", "dead-letters", "100,000", programRabbitonce}},
 	},
 }
