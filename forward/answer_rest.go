@@ -9,6 +9,9 @@ import (
 
 // The start of an answer decides its outcome. But hanging up after it aborts a handler that is still printing, and has
 // yet to save. So the rest of a success is read too, and discarded. Other outcomes hang up.
+//
+// The cost is a flagged repeat if a handler commits, streams and then throws. Letting that success stand would lose the
+// work of a handler that throws before its commit, which looks the same.
 
 // maxLinger is how long a settled success waits for its rest.
 const maxLinger = 2 * time.Second

@@ -6,6 +6,9 @@ import (
 	"time"
 )
 
+// This package has its own pool, at the cost of HTTP/2, because http.Transport silently repeats a request that has an
+// Idempotency-Key. It also hides whether any byte was sent, and only that tells Unreachable from Unknown.
+
 // idleTimeout is how long an unused connection is kept. It must be shorter than the service's idle timeout: if the
 // service closes just as a request is sent, the outcome is unknown. Common defaults are 2 s (gunicorn) and 5 s (Node,
 // Apache, uvicorn), and a service set to 1 s starts counting slightly before the client does. A new local connection

@@ -1,6 +1,11 @@
 // Package login obtains and renews the session with which a queue's requests are sent.
 //
-// A login only supplies a token or cookies. It never repeats a message, and never changes an outcome.
+// A login only supplies a token or cookies. It never repeats a message, and never changes an outcome. So a message whose
+// session has ended uses an attempt: deferring it would repeat declined or saved work without limit. Only the health
+// check decides that a session has ended, because services say so with any status.
+//
+// Sessions stay in the process, since sharing them would put secrets and a lock into the store. The library x/oauth2
+// would not do: it neither pauses after a refusal nor notices a revoked token.
 //
 //   - [Request] is one login on the wire, and answer.go reads a [Session] from its answer.
 //   - [Cache] holds the session of all queues with equal settings, and records what becomes of it. pauses.go limits how

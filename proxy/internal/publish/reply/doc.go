@@ -3,7 +3,9 @@
 //	POST -> record done -> publish the reply -> confirm -> ack
 //
 // A reply is sent at most once and is never stored. Whatever becomes of it, the message is done, and the reply is
-// counted with a [Result].
+// counted with a [Result]. Storing answers would let a duplicate get one, but would put payloads into the store, for
+// callers that seldom resend under one ID. Only a success replies, because callers share no form for errors, and would
+// take one for a result. So a crash or a failure leaves the caller to its timeout.
 //
 // Three rules keep replies from holding up messages:
 //   - They have their own connections, which open with the first reply. RabbitMQ 3.10 closes the connection on which it

@@ -11,6 +11,9 @@
 // New messages need no token, and neither do those past RETRY_MAX_AGE. An ordered queue has no budget, because its
 // prefetch already limits the refusals.
 //
+// Pausing the queue, or keeping a deferred message's slot, would let one tenant at its limit stop all others. The
+// budget's cost is that a large backlog with Retry-After takes longer than it would with unlimited requests.
+//
 // This package only decides: the pipeline holds the messages.
 //
 // A message that is deferred, or held by the brake, goes through the short wait queues again and again. In an outage,

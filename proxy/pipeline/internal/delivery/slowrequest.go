@@ -18,6 +18,9 @@ import (
 //
 // The message that made the request still searches at the deadline, without a claim. That early search can only end it
 // as done.
+//
+// No error shortens the wait before a search, because a gateway can fail promptly while the work goes on. A dead letter
+// after each timeout would be safe too, but one bad node would then make dead letters of half the queue.
 const (
 	// A request is slow if it has run for slowRequest, or into its timeout.
 	slowRequest = 10 * time.Second

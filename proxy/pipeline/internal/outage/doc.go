@@ -15,6 +15,10 @@
 //     later ones at most maxPresumedPause apart.
 //  7. The probe is also sent once after the first answer that names a proxy.
 //
+// Rule 2 makes a proxy's 502 use up an attempt even during an outage, because it looks the same whether the service was
+// already down or this message crashed it. It also keeps a 500 a failure if the service is down afterwards: a database
+// outage causes both, and FORWARD_ON_UNKNOWN=deadletter would otherwise give up on work that was rolled back.
+//
 // watch.go has the state of an outage, requests.go what happens around a request, probe.go the probes, gate.go the
 // check that opens the gate, trust.go the tests of the probe itself, and unlisted.go the 2xx answers that confirm
 // nothing.
