@@ -35,9 +35,10 @@ type Options struct {
 	// Host is the machine to check from. Only this module's tests set it.
 	Host host.Host
 
-	dryRequest bool // off by default, because no request is harmless to every service
-	dryBody    []byte
-	dryWarning string // about the file of dryBody
+	dryRequest  bool // off by default, because no request is harmless to every service
+	dryBody     []byte
+	dryWarning  string // about the file of dryBody
+	dryLostMark bool   // its file began with a byte order mark
 
 	hasInvalidSetting bool // its default has taken its place, so a request could do other work than intended
 }
@@ -50,16 +51,21 @@ func (o *Options) SetDryRequest(body string) error {
 	if !isFile {
 		o.dryBody = []byte(body)
 		o.dryWarning = ""
+		o.dryLostMark = false
 		return nil
 	}
 
 	content, err := os.ReadFile(file)
 	o.dryBody, o.dryWarning = charset.Sample(file, content)
+	o.dryLostMark = len(o.dryBody) < len(content)
 	return err
 }
 
-// checkSample warns of a file for the dry request that is not in UTF-8.
+// checkSample reports a file for the dry request that is not in plain UTF-8.
 func (o *Options) checkSample() []finding {
+	if o.dryLostMark {
+		return []finding{findingSubject("sample").info("the file%s", charset.MarkLeftOut)}
+	}
 	if o.dryWarning == "" {
 		return nil
 	}

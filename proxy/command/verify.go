@@ -120,6 +120,9 @@ func (c *invocation) prepareSample(flag string, content []byte) []byte {
 	if warning != "" {
 		c.printNote("warning: " + warning)
 	}
+	if len(sample) < len(content) {
+		c.printNote("the file of " + flag + charset.MarkLeftOut)
+	}
 	return sample
 }
 

@@ -38,7 +38,7 @@ func resentInDoubt(s *Snapshot) *Notice {
 	switch {
 	case repeats.Has(repeat.SlowResend):
 		notice.Meanwhile = "Work may have been done twice. The search did not find it, but both requests may have waited " +
-			"for the same lock. This notice ends 15 minutes after the last slow resend."
+			"for the same lock. This notice ends 15 minutes after the last repeat."
 		notice.Advice = advice
 	case !repeats.Again:
 		notice.Severity = SeverityInfo

@@ -15,6 +15,9 @@ const (
 
 var jsonStart = regexp.MustCompile(`^\s*[{\[]\s*[{"]`)
 
+// stackTrace finds, in a JSON string, the heading of Python's trace or a frame of Node, Java, .NET, PHP or Ruby.
+var stackTrace = regexp.MustCompile(`Traceback|\\n(?: +|\\t)at |\\n#\d+ |\.rb:\d+:in `)
+
 // ShortenStrings tries to bring a JSON body within size bytes, by removing the middle of its long strings. Other bodies
 // stay as they are. So does a first long string that ends within size bytes, which is likely a handler's message.
 func ShortenStrings(body []byte, size int) []byte {
@@ -34,7 +37,7 @@ func ShortenStrings(body []byte, size int) []byte {
 	return short
 }
 
-// endOfMessage returns the position after the first long string, or 0 if that is a traceback or breaks off.
+// endOfMessage returns the position after the first long string, or 0 if that is a stack trace or breaks off.
 func endOfMessage(body []byte) int {
 	for position := 0; ; {
 		start, end, found := firstString(body[position:])
@@ -48,7 +51,7 @@ func endOfMessage(body []byte) int {
 		switch {
 		case len(quoted) <= longString:
 			continue
-		case bytes.Contains(quoted, []byte("Traceback")):
+		case stackTrace.Match(quoted):
 			return 0
 		default:
 			return position

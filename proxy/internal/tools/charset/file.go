@@ -42,6 +42,9 @@ func Other(content []byte) string {
 	}
 }
 
+// MarkLeftOut follows the name of a sample that has lost its byte order mark. A message would keep its own.
+const MarkLeftOut = " is sent without its byte order mark. If your publisher sends one, this test does not show its effect"
+
 // Sample prepares the content of a file that stands for a message. Another encoding gets only a warning, because a
 // publisher may use it too. The warning is "" for a file that needs none.
 func Sample(name string, content []byte) (body []byte, warning string) {

@@ -38,17 +38,25 @@ type EditRule struct {
 	Risks []string `json:"risks,omitempty"`
 }
 
+// editRuleForAnyBody is like editRule, for an operator who has yet to write the new body.
+func (q *Queue) editRuleForAnyBody(dead republish.DeadLetter, stored recordLookup) EditRule {
+	rule := q.editRule(dead, stored)
+
+	// The body that has succeeded may be a twin's correction, which the operator is about to make again.
+	anotherBodyHasSucceeded := rule.NewID != "" && dead.ID != "" && !letter.WasConflict(dead)
+	if anotherBodyHasSucceeded {
+		rule.Caution = cmp.Or(rule.Caution, mayRepeatCaution)
+	}
+	return rule
+}
+
 // editRule predicts what Edit would do with a dead letter, given its record.
 func (q *Queue) editRule(dead republish.DeadLetter, stored recordLookup) EditRule {
 	if err := q.checkEditable(dead, stored); err != nil {
 		return EditRule{Refusal: answer.ErrText(err)}
 	}
 	if needsNewID(dead, stored) {
-		rule := q.newIDRule(dead, stored, letter.Original(dead))
-		if dead.ID != "" && !letter.WasConflict(dead) { // another body has succeeded since, perhaps a twin's correction
-			rule.Caution = cmp.Or(rule.Caution, mayRepeatCaution)
-		}
-		return rule
+		return q.newIDRule(dead, stored, letter.Original(dead))
 	}
 
 	if wasSearchedInVain(dead, stored) {
@@ -73,7 +81,7 @@ func (q *Queue) editRule(dead republish.DeadLetter, stored recordLookup) EditRul
 func (q *Queue) EditRuleFor(detail Detail, body []byte) EditRule {
 	isUnchanged := bytes.Equal(body, detail.Body.Content)
 	if isUnchanged || detail.Edit.Refusal != "" || !needsNewID(detail.dead, detail.stored) {
-		return detail.Edit
+		return q.editRule(detail.dead, detail.stored)
 	}
 
 	message := *letter.Original(detail.dead)

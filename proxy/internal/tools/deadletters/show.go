@@ -74,7 +74,7 @@ func (q *Queue) describe(ctx context.Context, dead republish.DeadLetter) Detail 
 	detail.Record = records.describe(ctx, dead, stored)
 	detail.RecordProblem = answer.ErrText(stored.err)
 	detail.NotFound = wasSearchedInVain(dead, stored)
-	detail.Edit = q.editRule(dead, stored)
+	detail.Edit = q.editRuleForAnyBody(dead, stored)
 	detail.dead = dead
 	detail.stored = stored
 	detail.CanBeDone = q.checkCanBeDone(dead, stored) == nil

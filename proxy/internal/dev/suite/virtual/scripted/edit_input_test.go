@@ -131,6 +131,7 @@ func TestASampleLosesItsMarkAndAnotherEncodingIsNamed(t *testing.T) {
 			preview := w.Command("preview", world.Queue, path)
 
 			w.Want("the dry request", w.Requests()[0].Body, c.sent)
+			w.Want("check says that it left a mark out", strings.Contains(report, "byte order mark"), c.file != c.sent)
 			w.Want("the preview", preview.Stdout, c.sent+"\n")
 			for _, output := range []string{report, preview.Stderr} {
 				if c.encoding == "" {
@@ -173,6 +174,16 @@ func TestEditAnnouncesOnlyTheIDThatItUses(t *testing.T) {
 
 		must.Contain(t, output, "under the new ID "+w.Requests()[2].ID)
 		must.Omit(t, output, "keeps its ID")
+	})
+
+	world.RunCase(t, "each with its own body", world.Options{}, func(t *testing.T, w *world.World) {
+		leaveTwin(w)
+
+		output := runWithInput(w, "dead-letters edit orders --reason rejected --keep-body --each --yes --no-backup", "", 0)
+		time.Sleep(time.Minute)
+
+		must.Omit(t, output, "keeps its ID")
+		w.Want("requests", len(w.Requests()), 3)
 	})
 
 	byBody := world.Options{Environ: []string{"DEDUP_ID_FROM=json:/id"}}

@@ -13,6 +13,7 @@ func TestAHandlersLongMessageStaysWholeInItsDeadLetter(t *testing.T) {
 	message := strings.Repeat("context ", 34) + invalidCause + strings.Repeat(" column", 42)
 	frames := func(count int) string { return `"trace":[` + strings.Repeat(`{"file":"Order.php"},`, count) + `{}]` }
 	stack := `"stack":"Error` + strings.Repeat(`\n    at save (orders.js:7)`, 60) + `"`
+	shortStack := `"stack":"Error` + strings.Repeat(`\n    at save (orders.js:7)`, 37) + `"`
 	traceback := `"debug":"Traceback` + strings.Repeat(`\n  File sale.py`, 55) + `"`
 
 	for name, c := range map[string]struct {
@@ -23,6 +24,7 @@ func TestAHandlersLongMessageStaysWholeInItsDeadLetter(t *testing.T) {
 		"before a few frames":     {nil, `{"message":"` + message + `",` + frames(25) + `}`, message},
 		"before a stack":          {nil, `{"message":"` + message + `",` + stack + `}`, message},
 		"from an application":     {[]string{"FORWARD_BODY=form:id={id}"}, `{"message":"` + message + `",` + frames(200) + `}`, message},
+		"after a short stack":     {nil, `{` + shortStack + `,"message":"` + message[:400] + `"}`, message[:400]},
 		"after a short traceback": {nil, `{` + traceback + `,"message":"` + message[:400] + `"}`, message[:400]},
 	} {
 		world.RunCase(t, name, world.Options{Environ: c.settings}, func(_ *testing.T, w *world.World) {
