@@ -55,7 +55,7 @@ type waiter struct {
 }
 
 func newThrottle(maxSlots, brakeAfter int) *throttle {
-	return &throttle{
+	t := &throttle{
 		maxSlots: maxSlots,
 		brake:    brake.New(brakeAfter),
 		ramping:  maxSlots > 1,
@@ -63,6 +63,9 @@ func newThrottle(maxSlots, brakeAfter int) *throttle {
 			New: func() any { return &waiter{granted: make(chan error, 1)} },
 		},
 	}
+
+	t.brake.OnLetGo(t.grant)
+	return t
 }
 
 // acquire waits for a worker slot. It fails if ctx ends, or with ErrHeldTooLong if the brake is on and the delivery has
@@ -231,8 +234,8 @@ func (t *throttle) limitLocked() (limit int, risesIn time.Duration) {
 		limit, risesIn = t.advanceRampLocked()
 	}
 
-	if allowed, recheckIn := t.brake.Slots(); allowed <= limit {
-		return allowed, recheckIn
+	if allowed, pauseLeft := t.brake.Slots(); allowed <= limit {
+		return allowed, pauseLeft
 	}
 	return limit, risesIn
 }

@@ -37,11 +37,16 @@ const yieldingEffect = "This replica leaves the messages to the queue's other co
 var letGoEffects = map[brake.Drop]string{
 	brake.ByExpiry: "The broker would soon drop the waiting messages, because of the queue's TTL or their own expiration. " +
 		"So new messages are sent at full speed, and with ORDERING retries too. ",
-	brake.ByLength: "The broker would soon drop or refuse messages, because the queue is near its length limit. " +
-		"So while it is near that limit, messages and retries are sent at full speed. ",
+	brake.ByLength: "The broker would soon drop or refuse messages, because the queue is near its length limit, " +
+		"as a queue with a limit of 1,000 or less always is. So meanwhile, messages and retries are sent at full speed. ",
 }
 
-const letGoRisk = "Those that fail can become dead letters, which you can retry later. The first success releases the brake."
+const letGoRisk = "Those that fail can become dead letters. The first success releases the brake."
+
+// letGoCommands replace brakeCommands, because there is no pause to end.
+const letGoCommands remedy.Text = " `rabbitonce inspect QUEUE` lists the failures with the service's responses. " +
+	"After the fix, `rabbitonce dead-letters list QUEUE` shows what you can retry. " +
+	"Do not pause the queue for long, or the broker drops messages."
 
 // brakeOn returns a notice if the queue holds retries or all messages, because too many failed in a row.
 func brakeOn(s *Snapshot) *Notice {
@@ -64,16 +69,21 @@ func brakeOn(s *Snapshot) *Notice {
 		details += "; response: " + s.Failures[latest].Response
 	}
 
+	commands := brakeCommands
+	if state.LetGo != "" {
+		commands = letGoCommands
+	}
+
 	notice := &Notice{
 		What:      "the brake is on: too many messages failed in a row",
 		Cause:     cause,
 		Meanwhile: brakeEffect,
-		Advice:    remedy.Prose(answer.Sentence(state.Hint)) + brakeCommands,
+		Advice:    remedy.Prose(answer.Sentence(state.Hint)) + commands,
 		Said:      details,
 		Since:     state.Since,
 	}
 	if why := state.Failure.WhyUnknown; why.IsOwnLimit() {
-		notice.Advice = remedy.Prose(s.Repeats.Settings.Advice(why)) + brakeCommands
+		notice.Advice = remedy.Prose(s.Repeats.Settings.Advice(why)) + commands
 	}
 	if state.Holds == "retries" {
 		notice.Severity = SeverityWarning // new messages are not slowed down
@@ -91,7 +101,7 @@ func brakeOn(s *Snapshot) *Notice {
 		notice.Meanwhile = letGoEffects[brake.Drop(state.LetGo)] + letGoRisk
 		notice.Page = "3-run/brake.md#queues-that-drop-messages"
 	} else if s.Drops.Retention.IsLimited() {
-		notice.Meanwhile += " The brake lets go if the broker would soon drop messages."
+		notice.Meanwhile += " The brake lets go if the broker would soon drop messages, but a pause does not."
 	}
 
 	if !strings.Contains(state.Hint, "FORWARD_HEALTH_PATH") {

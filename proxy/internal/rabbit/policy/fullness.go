@@ -12,14 +12,14 @@ const (
 	bodyWeight = 8
 )
 
-// contents is what is known of the messages that are ready in the source queue.
+// contents is what is known of the messages that wait for the source queue's consumer.
 type contents struct {
-	ready    atomic.Int64
+	waiting  atomic.Int64
 	bodySize atomic.Int64 // typical of the latest deliveries; AMQP does not report a queue's bytes
 }
 
-// LearnReady takes a count of the messages that are ready in the source queue.
-func (g *Guard) LearnReady(ready int) { g.contents.ready.Store(int64(ready)) }
+// LearnWaiting takes a count of the messages that are ready in the source queue, or may return to it from this replica.
+func (g *Guard) LearnWaiting(messages int64) { g.contents.waiting.Store(messages) }
 
 // LearnBodySize takes the size of a delivery from the source queue. Only one goroutine at a time may call it.
 func (g *Guard) LearnBodySize(size int) {
@@ -41,14 +41,23 @@ func (g *Guard) CanFillUp() bool {
 	return limits.fullAtLength != NoLimit || limits.fullAtBytes != NoLimit
 }
 
-// IsNearlyFull reports whether the source queue, as of the latest LearnReady, is close to dropping or refusing a
-// message. The prefetch counts too, because it may return. The queue's bytes are an estimate, and get a wider margin.
+// IsNearlyFull reports whether the source queue, as of the latest LearnWaiting, is close to dropping or refusing a
+// message. Its bytes are an estimate, and get a wider margin.
 func (g *Guard) IsNearlyFull() bool {
 	limits := &g.Verdict().Source
-	messages := g.contents.ready.Load() + int64(g.queue.Prefetch)
+	messages := g.contents.waiting.Load()
 	bytes := messages * g.contents.bodySize.Load()
 
 	nearLength := messages >= limits.fullAtLength-max(limits.fullAtLength/10, lengthMargin)
 	nearBytes := bytes >= limits.fullAtBytes/2
 	return nearLength || nearBytes
+}
+
+// Room returns about how many more messages the source queue takes, as of the latest LearnWaiting.
+func (g *Guard) Room() int64 {
+	limits := &g.Verdict().Source
+	bodySize := max(g.contents.bodySize.Load(), 1)
+
+	capacity := min(limits.fullAtLength, limits.fullAtBytes/bodySize)
+	return capacity - g.contents.waiting.Load()
 }

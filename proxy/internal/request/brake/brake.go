@@ -37,7 +37,9 @@ func (l Level) String() string { return [...]string{"nothing", "retries", "all"}
 
 // Brake is the brake of one queue in one replica. It is safe for concurrent use.
 type Brake struct {
-	after int // FORWARD_BRAKE_AFTER; 0 never brakes
+	after   int // FORWARD_BRAKE_AFTER; 0 never brakes
+	cameOn  chan struct{}
+	onLetGo func()
 
 	mu        sync.Mutex
 	proven    bool // a message has succeeded since the process started
@@ -62,12 +64,13 @@ type streak struct {
 
 	expectedAt time.Time // when the last of the waiting retries returns
 
-	relieved          bool      // see SetRelieved
-	passedNearLimitAt time.Time // when a message last failed that passed because of a length limit
+	standstill
 }
 
 // New returns a brake that comes on after this many failures in a row, or never for 0.
-func New(after int) *Brake { return &Brake{after: after} }
+func New(after int) *Brake {
+	return &Brake{after: after, cameOn: make(chan struct{}, 1), onLetGo: func() {}}
+}
 
 // State is a snapshot of a Brake.
 type State struct {
@@ -152,9 +155,8 @@ func (b *Brake) Level() Level {
 	return b.level
 }
 
-// Slots returns how many messages may be in progress now, which is 0 during a pause. If time alone may raise that limit,
-// recheckIn says when to ask again.
-func (b *Brake) Slots() (limit int, recheckIn time.Duration) {
+// Slots returns how many messages may be in progress now. During a pause that is 0, and pauseLeft is set.
+func (b *Brake) Slots() (limit int, pauseLeft time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
@@ -163,9 +165,9 @@ func (b *Brake) Slots() (limit int, recheckIn time.Duration) {
 		return math.MaxInt, 0
 	case b.level == All:
 		if left := time.Until(b.fullPause.until); left > 0 {
-			return 0, b.recheckInLocked(left)
+			return 0, left
 		}
-		return 1, b.recheckInLocked(0)
+		return 1, 0
 	case b.proven || b.after == 0:
 		return math.MaxInt, 0
 	case b.level == Retries: // only costly failures can still add dead letters
@@ -264,8 +266,9 @@ func (b *Brake) countLocked(a Attempt, kind Kind) {
 	}
 
 	drop := b.dueDropLocked()
-	if drop == ByLength {
-		b.passedNearLimitAt = time.Now()
+	if b.inForceLocked() < b.level {
+		b.lastDrop = drop
+		b.passedAt = time.Now()
 	}
 
 	hasBudget := !b.proven && b.after > 0 && drop == NoDrop
@@ -294,6 +297,12 @@ func (b *Brake) turnOnLocked() {
 	b.fullPause = newPause()
 	b.retryPause = newPause()
 	b.retryPause.begin()
+
+	b.standstill = standstill{backlogSince: b.since}
+	select {
+	case b.cameOn <- struct{}{}:
+	default: // an earlier signal has not been taken yet
+	}
 }
 
 // holdAllLocked makes all messages wait after a failure of this kind.

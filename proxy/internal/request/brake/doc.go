@@ -33,8 +33,8 @@
 // A dead letter can be retried, but a message that the broker has dropped is gone. So unless another consumer takes
 // the waiting messages, the brake lets go (letgo.go):
 //
-//   - Under a TTL or an expiration, it holds only retries once it has been on for half of that time, or until an hour
-//     before its end. Under ORDERING it then holds nothing.
+//   - Under a TTL or an expiration, it holds only retries once it has held messages for half of that time, or until an
+//     hour before its end. Under ORDERING it then holds nothing. When the backlog is gone, that time begins anew.
 //   - Near a length limit, it holds nothing.
 //
 // It goes on counting failures, so the status keeps its notice. A policy's limit is known only with

@@ -13,8 +13,8 @@ const (
 	// already waited when the brake came on, and for working off the backlog.
 	maxExpiryMargin = time.Hour
 
-	// dropCheckInterval is how soon a waiting message learns that the brake has let go.
-	dropCheckInterval = time.Second
+	// CheckInterval is how often a brake that is on wants to learn of its queue: see [Brake.NoteCheck].
+	CheckInterval = time.Second
 )
 
 // Drop says why the brake has let go.
@@ -46,6 +46,21 @@ type drops struct {
 	expirationUntil time.Time     // how long it counts as recent
 }
 
+// Check is what a look at a braked queue has found.
+type Check struct {
+	Relieved   bool // another consumer takes the waiting messages, so the brake has no need to let go
+	HasBacklog bool // messages wait, and grow older
+}
+
+// standstill is what the checks have found since the brake came on.
+type standstill struct {
+	isAlone      bool      // false until the first check, which follows within moments
+	backlogSince time.Time // no waiting message has been held for longer
+
+	lastDrop Drop // because of which the latest failed message has passed
+	passedAt time.Time
+}
+
 // Protect makes the brake let go before queue drops messages. ordered says that a held retry blocks those behind it.
 func (b *Brake) Protect(queue Queue, ordered bool) {
 	b.mu.Lock()
@@ -67,6 +82,14 @@ func (b *Brake) NoteExpiration(expiration time.Duration) {
 	}
 }
 
+// ForgetExpiration is called when the deliveries show that the waiting messages have no expiration after all.
+func (b *Brake) ForgetExpiration() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	b.drops.expirationUntil = time.Time{}
+}
+
 // QueueCanDrop reports whether the broker is known to drop or refuse messages if the queue stands still.
 func (b *Brake) QueueCanDrop() bool {
 	b.mu.Lock()
@@ -75,12 +98,30 @@ func (b *Brake) QueueCanDrop() bool {
 	return b.drops.arePossible()
 }
 
-// SetRelieved says whether another consumer takes the waiting messages. The brake then has no need to let go.
-func (b *Brake) SetRelieved(relieved bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+// CameOn returns a channel that receives when the brake has come on. The receiver should then call [Brake.NoteCheck] at
+// once, and after each CheckInterval until the brake is off.
+func (b *Brake) CameOn() <-chan struct{} { return b.cameOn }
 
-	b.relieved = relieved
+// OnLetGo sets a function that is called after each check at which the brake lets go. Call it before any other method.
+func (b *Brake) OnLetGo(f func()) { b.onLetGo = f }
+
+// NoteCheck takes the result of a check.
+func (b *Brake) NoteCheck(check Check) {
+	b.mu.Lock()
+	b.isAlone = !check.Relieved
+
+	// A brake can be on for hours without holding a new message. That time must not count against the next ones.
+	holdsNewMessages := b.level == All || b.drops.ordered
+	if !check.HasBacklog || !holdsNewMessages {
+		b.backlogSince = time.Now()
+	}
+
+	hasLetGo := b.dueDropLocked() != NoDrop
+	b.mu.Unlock()
+
+	if hasLetGo {
+		b.onLetGo()
+	}
 }
 
 // InForce returns what the brake really holds: its [Brake.Level], or less if it has let go.
@@ -107,7 +148,7 @@ func (b *Brake) inForceLocked() Level {
 
 // dueDropLocked returns how the broker would soon drop messages, if the brake went on holding them.
 func (b *Brake) dueDropLocked() Drop {
-	if b.level == Off || b.relieved || b.drops.queue == nil {
+	if b.level == Off || !b.isAlone || b.drops.queue == nil {
 		return NoDrop
 	}
 
@@ -117,7 +158,8 @@ func (b *Brake) dueDropLocked() Drop {
 
 	lifetime := b.drops.lifetime()
 	margin := min(lifetime/2, maxExpiryMargin)
-	if time.Since(b.since) >= lifetime-margin {
+	ageAtNextCheck := time.Since(b.backlogSince) + CheckInterval
+	if ageAtNextCheck >= lifetime-margin {
 		return ByExpiry
 	}
 	return NoDrop
@@ -129,22 +171,11 @@ func (b *Brake) letGoLocked() Drop {
 		return b.dueDropLocked()
 	}
 
-	// At the edge of a length limit, the brake holds and lets go by turns. The status must not change each time.
-	if time.Since(b.passedNearLimitAt) < returnSlack {
-		return ByLength
+	// The brake holds again once the danger is over, and may soon let go again. The status must not change each time.
+	if time.Since(b.passedAt) < returnSlack {
+		return b.lastDrop
 	}
 	return NoDrop
-}
-
-// recheckInLocked shortens wait, after which the slots change anyway, if the brake could let go sooner. 0 is for ever.
-func (b *Brake) recheckInLocked(wait time.Duration) time.Duration {
-	if !b.drops.arePossible() {
-		return wait
-	}
-	if wait == 0 {
-		return dropCheckInterval
-	}
-	return min(wait, dropCheckInterval)
 }
 
 func (d *drops) arePossible() bool {

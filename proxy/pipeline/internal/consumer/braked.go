@@ -40,6 +40,7 @@ func (q *Source) watchBrake(ctx context.Context, s *Session) {
 	fetchesSingly := q.IsYielding()
 	began := time.Now()
 	q.untried.Store(false)
+	q.canYield.Store(q.peers.working)
 
 	backoff.Every(ctx, brakeCheckInterval, &s.WaitGroup, func() {
 		hasLongWaited := s.Deliveries.Load() == 0 && time.Since(began) > brake.LongestPause
@@ -49,7 +50,7 @@ func (q *Source) watchBrake(ctx context.Context, s *Session) {
 		}
 
 		q.checkPeers(ctx, s.Consumer.Count)
-		q.checkDrops(ctx, s)
+		q.canYield.Store(q.peers.working)
 
 		switch {
 		case q.peers.working && q.isYieldDue():

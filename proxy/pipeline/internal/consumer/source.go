@@ -83,6 +83,9 @@ type Source struct {
 	yielding atomic.Bool // the brake is on, and the replica leaves the messages to other consumers
 	peers    peers
 	untried  atomic.Bool // see IsUntriedStandby
+	canYield atomic.Bool // peers.working, for other goroutines
+
+	withoutExpiration int // deliveries in a row; Receive owns it
 
 	// The goroutine of Loop.Run owns these.
 	undecodable undecodable
@@ -155,7 +158,7 @@ func (q *Source) Receive(arrival message.Arrival) {
 	arrival.Expiry = message.ExpiryOf(arrival.Delivery, q.Limits().MessageTTL)
 	arrival.Delivered = message.RoutingKeysOf(arrival.Delivery)
 	delivered := route{exchange: arrival.Delivery.Exchange, key: arrival.Delivery.RoutingKey}
-	q.learnOfDrops(arrival.Delivery)
+	expirationAtBroker := arrival.Delivery.Expiration
 
 	firstSeen, seenBefore := message.Restore(q.Cfg.Name, arrival.Delivery)
 	arrival.FirstSeen = firstSeen
@@ -166,6 +169,7 @@ func (q *Source) Receive(arrival message.Arrival) {
 	}
 
 	q.Keys.check(delivered, arrival.Delivery)
+	q.learnOfDrops(arrival.Delivery, expirationAtBroker)
 
 	keyWasRestored := arrival.Delivered.Key != arrival.Delivery.RoutingKey
 	if keyWasRestored {

@@ -20,9 +20,8 @@ func (q *Source) Watch(ctx context.Context, s *Session) {
 	q.observe(ctx, s)
 	q.Lost.Watch(ctx, &s.WaitGroup, s.Deliveries.Load)
 
-	if q.Cfg.Ordering.Enabled() { // it never yields to another consumer
-		backoff.Every(ctx, brakeCheckInterval, &s.WaitGroup, func() { q.checkDrops(ctx, s) })
-	} else {
+	s.Go(func() { q.watchDrops(ctx, s) })
+	if !q.Cfg.Ordering.Enabled() {
 		q.watchBrake(ctx, s)
 	}
 

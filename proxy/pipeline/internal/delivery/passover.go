@@ -20,7 +20,8 @@ func (a *Attempt) MayBePassedOver() bool {
 	m := a.Message
 
 	keepsPosition := d.Cfg.Ordering.Enabled() || d.Cfg.Forward.Batches() || m.Job.InWorkQueue || m.Job.Following
-	return !keepsPosition && !d.Guard.IsNearlyFull() && requiresID(d.Cfg)
+	keepsExpiry := m.IsExpiringCall() || m.CopyCouldExpire()
+	return !keepsPosition && !keepsExpiry && !d.Guard.IsNearlyFull() && requiresID(d.Cfg)
 }
 
 // MarkEntered implements [brake.Delivery].

@@ -28,13 +28,13 @@ func ExpiryOf(d *broker.Delivery, queueTTL time.Duration) Expiry {
 	return ExpiryAllowed
 }
 
-// ExpirationOf returns the expiration of a delivery, if it has one.
-func ExpirationOf(d *broker.Delivery) (expiration time.Duration, ok bool) {
-	if d.Expiration == "" {
+// ParseExpiration reads a message's expiration, which may be empty.
+func ParseExpiration(text string) (expiration time.Duration, ok bool) {
+	if text == "" {
 		return 0, false
 	}
 
-	milliseconds, err := strconv.ParseInt(d.Expiration, 10, 64)
+	milliseconds, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || milliseconds > policy.Never.Milliseconds() {
 		return 0, false
 	}
@@ -51,6 +51,14 @@ func (m *Message) MarkBegun() {
 // ExpiresInACrash reports whether begun work would be lost to the message's own expiration if this process died now.
 func (m *Message) ExpiresInACrash() bool { return m.Expiry == ExpiryBegun && m.Expiration != "" }
 
+// CopyCouldExpire reports whether begun work would be exposed to the queue's TTL, if its copy returned behind a backlog.
+func (m *Message) CopyCouldExpire() bool { return m.Expiry == ExpiryBegun && !m.ExpiresInACrash() }
+
+// IsExpiringCall reports whether the message is a call that must not begin after its expiration. A copy would.
+func (m *Message) IsExpiringCall() bool {
+	return m.ReplyTo != "" && m.Expiry == ExpiryAllowed && m.Expiration != ""
+}
+
 // IsExpiredCall reports whether the first delivery of a message with reply_to has waited here, unbegun, for longer than
 // its expiration. A redelivery does not count: its work may have begun elsewhere, and a requeue could repeat for ever.
 func (m *Message) IsExpiredCall() bool {
@@ -59,7 +67,7 @@ func (m *Message) IsExpiredCall() bool {
 	}
 
 	// An expiration of 0 is no time limit. It asks for a consumer that takes the message at once, as this one has.
-	expiration, ok := ExpirationOf(m.Delivery)
+	expiration, ok := ParseExpiration(m.Expiration)
 	return ok && expiration > 0 && time.Since(m.Received).Truncate(time.Millisecond) > expiration
 }
 

@@ -12,13 +12,14 @@ import (
 
 // The ways in which rabbitonce may do worse than a plain consumer.
 const (
-	limitIsUnread    exception = "lost: the limit is in a policy that rabbitonce has not read (expiry.md#limits)"
-	clockWasReset    exception = "lost: a restart or a success began the brake's time anew (expiry.md#limits)"
-	keysBlockQueue   exception = "lost: ordered retries block the queue (ordering.md#limits)"
-	fillsInAMoment   exception = "lost: the queue fills while the first dead letters wait for their queue (expiry.md#length-limits)"
-	cannotPassOver   exception = "late: the brake cannot pass over bad messages in this mode (waiting.md#longer-waits-under-the-brake)"
-	outrankedByBad   exception = "late: bad messages have a higher priority (waiting.md#longer-waits-under-the-brake)"
-	passedOverInARun exception = "late: it lies inside the run, and is passed over with it (waiting.md#longer-waits-under-the-brake)"
+	limitIsUnread     exception = "lost: the limit is in a policy that rabbitonce has not read (expiry.md#limits)"
+	clockWasReset     exception = "lost: a restart or a success began the brake's time anew (expiry.md#limits)"
+	keysBlockQueue    exception = "lost: ordered retries block the queue (ordering.md#limits)"
+	fillsInAMoment    exception = "lost: the queue fills while the first dead letters wait for their queue (expiry.md#length-limits)"
+	noRoomForPrefetch exception = "lost: in an outage, the queue has no room for what a plain consumer prefetches (expiry.md#length-limits)"
+	cannotPassOver    exception = "late: the brake cannot pass over bad messages in this mode (waiting.md#longer-waits-under-the-brake)"
+	outrankedByBad    exception = "late: bad messages have a higher priority (waiting.md#longer-waits-under-the-brake)"
+	passedOverInARun  exception = "late: it lies inside the run, and is passed over with it (waiting.md#longer-waits-under-the-brake)"
 )
 
 // loss is how the broker has lost a message.
@@ -73,6 +74,8 @@ func (c *contest) excuseLoss(m *comparedMessage) exception {
 		return keysBlockQueue
 	case cause != expired && c.isWhileFirstDeadLettersWait(at):
 		return fillsInAMoment
+	case cause != expired && plan.trouble == outage && plan.queue.maxLength/2 < len(c.replicas)*defaultPrefetch:
+		return noRoomForPrefetch
 	case cause == expired && c.wasClockResetBefore(at):
 		return clockWasReset
 	default:

@@ -45,7 +45,7 @@ func TestBrokenReleaseUnderATTL(t *testing.T) {
 				deadLetters, _ := d.Broker.Count(world.DeadLetterQueue)
 				d.Want("the brake has held messages back", deadLetters < 80, true)
 
-				d.Until(c.letsGoAt + 30*time.Second)
+				d.Until(c.letsGoAt + 20*time.Second)
 				d.wantLetGo("expiry")
 				d.WantQueue(world.DeadLetterQueue, 100, 0)
 			})
@@ -135,6 +135,83 @@ func TestBrokenReplicaKeepsItsBrakeBesideAHealthyOne(t *testing.T) {
 			d.wantDeadLettersBelow(12)
 		})
 	}
+}
+
+func TestBrokenReplicaThatJoinsAHealthyOneKeepsItsBrake(t *testing.T) {
+	runDay(t, "with a backlog", 1, world.Options{Arguments: amqp.Table{"x-max-length": int64(1000)}}, func(d *day) {
+		d.failWith(func(r world.Request) flaw {
+			if r.Replica == "canary" {
+				return "422"
+			}
+			return flawless
+		})
+		d.deploy("FORWARD_RATE=20")
+		time.Sleep(5 * time.Second)
+
+		d.publish("good", 400)
+		d.Start("canary")
+		time.Sleep(15 * time.Second)
+		d.wantDeadLettersBelow(10)
+	})
+}
+
+func TestBrakeHoldsAFreshBacklogHoweverLongItHasBeenOn(t *testing.T) {
+	runDay(t, "after a quiet time", 1, withTTL(2*time.Minute), func(d *day) {
+		d.failWith(everyMessage("422"))
+		d.meetBad(3, atStart)
+		time.Sleep(70 * time.Second)
+
+		d.publish("good", 100)
+		time.Sleep(50 * time.Second)
+		d.wantDeadLettersBelow(10)
+	})
+
+	runDay(t, "while a healthy replica restarts", 2, withTTL(2*time.Minute), func(d *day) {
+		d.failWith(func(r world.Request) flaw {
+			if r.Replica == "r1" {
+				return "422"
+			}
+			return flawless
+		})
+		d.deploy()
+		d.publishGood(traffic{count: 90, gap: time.Second})
+
+		d.replicas[1].Stop()
+		d.publish("good", 100)
+		time.Sleep(20 * time.Second)
+		d.wantDeadLettersBelow(10)
+	})
+}
+
+func TestBrakeHoldsMessagesThatDoNotExpireAfterOneThatDoes(t *testing.T) {
+	runDay(t, "an expiration of a second", 1, world.Options{}, func(d *day) {
+		d.deploy()
+		shortLived := d.newMessage("good")
+		shortLived.Expiration = "1000"
+		d.PublishTo(world.Queue, shortLived)
+		time.Sleep(time.Second)
+
+		d.failWith(everyMessage("422"))
+		d.publish("good", 200)
+		time.Sleep(20 * time.Second)
+		d.wantDeadLettersBelow(50) // the failures that turn the brake on, and one a second
+	})
+}
+
+func TestBrakePassesOverNoCallThatMustExpire(t *testing.T) {
+	runDay(t, "with reply_to", 1, world.Options{}, func(d *day) {
+		d.failWith(everyMessage("422"))
+		for range 30 {
+			call := d.newMessage("good")
+			call.ReplyTo = "caller"
+			call.Expiration = "600000"
+			d.PublishTo(world.Queue, call)
+		}
+
+		d.deploy()
+		time.Sleep(2 * time.Minute)
+		d.replicas[0].WantMetric(parkedDeliveries, 0)
+	})
 }
 
 // Each learns only after some seconds that the other is braked too.
