@@ -453,7 +453,7 @@ components:
         forwarded_without_id: {$ref: '#/components/schemas/WithoutID', description: "only once a message was forwarded without an ID"}
         shared_ids: {$ref: '#/components/schemas/SharedIDs', description: "only once different messages had the same ID"}
         last_repeat_after_takeover: {type: string, format: date-time, description: "when a message was last sent again after a crash, without a lookup"}
-        last_expired_call: {type: string, format: date-time, description: "only once a call has expired before its turn, see docs/5-reference/expiry.md"}
+        last_expired_call: {type: string, format: date-time, description: "only once a call has expired before it could be sent, see docs/5-reference/expiry.md"}
         last_skipped_empty_body: {type: string, format: date-time, description: "only once hash has made a duplicate of a message without a body"}
         duplicate_run: {$ref: '#/components/schemas/DuplicateRun', description: "only for 15 minutes after many duplicates in a row, see docs/3-run/replays.md"}
         unlisted_2xx: {$ref: '#/components/schemas/Unlisted', description: "only for 15 minutes after such an answer"}
@@ -464,7 +464,7 @@ components:
         dead_letters_waiting: {type: integer, description: "messages in the dead-letter queue at the last reading; absent while that queue is missing or was not read"}
         dead_letters_being_read: {type: boolean, description: "present while a client reads the dead-letter queue; dead_letters_waiting may then be the count from before"}
         dead_letters_shared_by: {type: array, items: {type: string}, description: "the queues of this replica that share the dead-letter queue and its count; only if there are several"}
-        messages_in_wait_queues: {type: integer, description: "at the last count, including scheduled tasks; only when there are any"}
+        messages_in_wait_queues: {type: integer, description: "at the last count, including messages that Retry-After has scheduled for later; only when there are any"}
         queues_down: {type: object, additionalProperties: {type: string}, description: "why each wait or dead-letter queue is down, by its name; only with RABBITMQ_MANAGEMENT_URL"}
         lost_consumer: {type: string, description: "only while the broker keeps the messages of a consumer whose node was lost; with ORDERING, held_by has it instead"}
         backlog: {$ref: '#/components/schemas/Backlog'}

@@ -118,7 +118,7 @@ groups:
           description: 'Another program, or a replica with another store, consumes the queue {{ $labels.queue }}. During a migration, this is expected.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceOtherConsumer.md
 
-      # A move to a wait queue counts as progress here, because a scheduled task makes no other.
+      # A move to a wait queue counts as progress here, because a message that Retry-After schedules for later makes no other.
       - alert: RabbitonceStuck
         expr: |
           min_over_time(sum by (job, instance, queue) (rabbitonce_waiting + rabbitonce_posts_in_flight)[15m:1m]) > 0
@@ -205,7 +205,7 @@ groups:
           description: 'On {{ $labels.instance }}, the search fails its test. The status page names the fault.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceSearchBroken.md
 
-      # The replicas take turns with a failing row, so the alert is about the job.
+      # Any replica may try a failing row next, so the alert is about the job.
       # Rows are counted up to 1000. That many unrouted ones can hide a row that fails for another reason.
       - alert: RabbitonceOutboxStuck
         expr: |

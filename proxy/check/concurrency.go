@@ -23,8 +23,9 @@ func checkConcurrency(queues []config.Queue) (findings []finding) {
 		}
 
 		findings = append(findings, concurrencySubject.info("%s can get %d requests at once from each replica, "+
-			"because FORWARD_CONCURRENCY applies to each of its %d queues. With fewer than %d workers (one is for probes), "+
-			"requests can time out in line and run twice: add workers, or lower QUEUE_<NAME>_FORWARD_CONCURRENCY",
+			"because FORWARD_CONCURRENCY applies to each of its %d queues. With fewer than %d workers (one is for health checks), "+
+			"requests wait inside the service, where they can time out and run twice: "+
+			"add workers, or lower QUEUE_<NAME>_FORWARD_CONCURRENCY",
 			address, load.Requests, load.Queues, load.Requests+1))
 	}
 	return findings

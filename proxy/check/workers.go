@@ -69,8 +69,8 @@ func adviseOnAddress(address string, load repeat.Load, timings []dryTiming) []fi
 		return nil
 	}
 
-	advice := concurrencySubject.info("the dry request took %v, so %d such requests in a line would outlast FORWARD_TIMEOUT (%s). "+
-		"%s then needs at least %d workers for each replica",
+	advice := concurrencySubject.info("the dry request took %v, so one worker would need longer for %d such requests "+
+		"than FORWARD_TIMEOUT (%s). %s then needs at least %d workers for each replica",
 		slowest.took.Round(10*time.Millisecond), load.Requests, config.ShortDuration(slowest.timeout), address, workers)
 	advice.Remedy = "with fewer, lower FORWARD_CONCURRENCY. See " + manual.Address + "docs/5-reference/sizing.md#settings-that-avoid-repeats"
 	return []finding{advice}

@@ -32,7 +32,7 @@ Exit code 0 if nothing failed; 1 if a check failed; 2 if the configuration is in
 		setup: func(flags *flag.FlagSet) action {
 			var options check.Options
 			flags.DurationVar(&options.Timeout, "timeout", defaultCheckTimeout,
-				"time limit for all checks, plus their turns of FORWARD_RATE")
+				"time limit for all checks, plus their waits for FORWARD_RATE")
 			flags.Float64Var(&options.Rate, "rate", 0,
 				"`N` messages per second over all queues, to forecast the store's size")
 			flags.Func("dry-request",

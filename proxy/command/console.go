@@ -23,7 +23,7 @@ const (
 	consoleGCPercent = 50
 )
 
-const consoleHelp = `Listens on 127.0.0.1 and prints a URL with a random token. Whoever has that URL can read and change dead letters.
+const consoleHelp = `Listens on 127.0.0.1 and prints a URL with a random token. Anyone with that URL can read and change dead letters.
 
 Shows QUEUE, or all of QUEUES. Needs the environment of the rabbitonce process, but not the process.
 Saves the original of a corrected dead letter in the current folder, if it can.

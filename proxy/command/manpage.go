@@ -68,7 +68,7 @@ func manpageCommand() Command {
 func manpage() string {
 	common := helpCommand().options()
 
-	page := manpageHead + ".SH OPTIONS\nOptions may stand anywhere. All commands that print a result take these:\n"
+	page := manpageHead + ".SH OPTIONS\nOptions may come before or after the arguments. All commands that print a result take these:\n"
 	var commonNames []string
 	for _, option := range common {
 		page += roffItem(describeOption(option))

@@ -109,7 +109,7 @@ func waitingForRequests(queues []status.Queue) string {
 	}
 
 	if requests == 0 {
-		return "waiting until the last messages are settled"
+		return "waiting until the last messages are acknowledged or requeued"
 	}
 	return "waiting for " + format.Plural(requests, "request")
 }

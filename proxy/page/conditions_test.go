@@ -374,7 +374,7 @@ func conditionCases() map[string]conditionCase {
 		"an expired call": {
 			func(s snapshot) { s.LastExpiredCall = ago(time.Minute) },
 			"expired-calls", consumed,
-			[]string{"expired before their turn", "FORWARD_CONCURRENCY"},
+			[]string{"expired before they could be sent", "FORWARD_CONCURRENCY"},
 		},
 		"an expired call, long ago": {func(s snapshot) { s.LastExpiredCall = ago(time.Hour) }, "", consumed, nil},
 

@@ -11,7 +11,7 @@ func callsExpire(s *Snapshot) *Notice {
 	}
 
 	return &Notice{
-		What:      "calls have expired before their turn",
+		What:      "calls have expired before they could be sent",
 		Meanwhile: "A message with reply_to that waits for longer than its expiration is not sent, and its caller gets no reply.",
 		Remedy:    "If the service has idle workers, raise FORWARD_CONCURRENCY or add replicas. Otherwise add workers first.",
 		Said:      "the last at " + Clock(*s.LastExpiredCall),

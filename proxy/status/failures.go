@@ -27,7 +27,7 @@ const brakeEffect = "One message is tried at a time, with pauses of up to 5 minu
 	"The first success releases the brake."
 
 const heldRetriesEffect = "Either the service is broken, or only bad messages have arrived. " +
-	"New messages are sent at once. Retries take turns, with pauses of up to 5 minutes, " +
+	"New messages are sent at once. One retry is sent after each pause of up to 5 minutes, " +
 	"so that a wrong setting does not use up their attempts. The first success releases the brake."
 
 const yieldingEffect = "This replica leaves the messages to the queue's other consumers. " +

@@ -1,7 +1,7 @@
 {{/*
 Everything here takes a chart's root context (.) and reads the values under "rabbitonce".
 
-A pod has the sidecar in one of two lists. Both templates may stand in every pod: the one that does not apply is empty.
+A pod has the sidecar in one of two lists. Both templates may be included in every pod: the one that does not apply is empty.
 */}}
 
 {{/* The entry for initContainers: the sidecar starts before the service, runs beside it, and is stopped after it. */}}

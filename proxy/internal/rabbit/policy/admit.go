@@ -60,7 +60,7 @@ func (g *Guard) Admit(ctx context.Context, queue string, size int, publish func(
 func (c *capacity) reserve(ctx context.Context, queue string, limits Limits, size int64) (string, error) {
 	depths := c.depths(ctx, []string{queue}) // omits a missing queue
 	if depths == nil || ctx.Err() != nil {
-		return "", errors.New("the letters in the queue " + queue +
+		return "", errors.New("the dead letters in the queue " + queue +
 			", which has a length limit, could not be counted: check the broker")
 	}
 

@@ -123,7 +123,7 @@ func (f *dangerFinder) checkDeadLetterQueue() {
 
 	var mitigation string
 	if f.limits.Checked && !f.guessed { // Guard.Admit holds dead letters back only if the limit is known for certain
-		mitigation = ". rabbitonce holds letters back while the queue seems full, but cannot be sure to be in time"
+		mitigation = ". rabbitonce holds dead letters back while the queue seems full, but cannot be sure to be in time"
 	}
 	f.checkDeadLetterOverflow(mitigation)
 

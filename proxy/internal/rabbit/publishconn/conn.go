@@ -40,7 +40,7 @@ func Dial(ctx context.Context, b *broker.Broker, purpose broker.Purpose, log *sl
 func (c *Conn) leaveNode(b *broker.Broker, purpose broker.Purpose, log *slog.Logger) {
 	attributes := []any{
 		"host", broker.HostOf(c.Connection), "connection", string(purpose),
-		"hint", "run rabbitmq-diagnostics cluster_status. If the cluster is sound, a target queue is full or down",
+		"hint", "run rabbitmq-diagnostics cluster_status. If the cluster is healthy, a target queue is full or down",
 	}
 
 	switch {

@@ -92,7 +92,7 @@ func (s Settings) graceAdvice() string {
 
 func (s Settings) workersAdvice() string {
 	return fmt.Sprintf("Compare the service's workers with the requests of all replicas: this one sends up to %s at once, from %s. "+
-		"With fewer workers, requests time out in line and still run: add workers, "+
+		"With fewer workers, requests wait inside the service, time out there, and still run: add workers, "+
 		"or lower FORWARD_CONCURRENCY to the workers divided by the queues and replicas, but not below 1.",
 		format.Plural(s.Load.Requests, "request"), format.Plural(s.Load.Queues, "queue"))
 }

@@ -86,7 +86,7 @@ func (r *Resolver) Run(abortCtx, drainCtx context.Context) {
 // save exchanges witnesses with the store. A store that fails has its own notice.
 func (r *Resolver) save(ctx context.Context) {
 	if err := r.witnesses.save(ctx); err != nil {
-		r.opts.Log.Debug("the search's witnesses were not saved", "error", err.Error())
+		r.opts.Log.Debug("the latest successes, which test the search, were not saved", "error", err.Error())
 	}
 }
 

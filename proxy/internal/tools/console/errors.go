@@ -50,7 +50,7 @@ func describeError(err error) errorDescription {
 	if errors.Is(err, deadletters.ErrInterrupted) {
 		return errorDescription{
 			title:      "Cancelled",
-			text:       "The read was cancelled, or another page took its turn. The dead letters stay.",
+			text:       "The read was cancelled, or another page began its own. The dead letters stay.",
 			mark:       markInfo,
 			statusCode: http.StatusOK,
 		}

@@ -135,8 +135,8 @@ var explanations = map[cause]explanation{
 	},
 	outlivesClaim: {
 		title:     "a slow request still commits after a copy has taken its message over",
-		cost:      "work is done twice if a request takes longer than its lock or its mark for work in progress lasts",
-		remedy:    "check in the work's transaction that the mark is still this request's. Or " + remedyInbox,
+		cost:      "work is done twice if a request takes longer than its lock or its flag for work in progress lasts",
+		remedy:    "check in the work's transaction that the flag is still this request's. Or " + remedyInbox,
 		symptomOf: []cause{noInbox, workWithoutKey},
 	},
 	lostUpdate: {
@@ -221,13 +221,13 @@ var explanations = map[cause]explanation{
 	neverRetried: {
 		title:     "a message that has failed once keeps failing",
 		cost:      "the message is stuck, and finally becomes a dead letter",
-		remedy:    "keep neither a failed answer, a lock nor a mark such as \"in progress\". Instead " + remedyInbox,
+		remedy:    "keep neither a failed answer, a lock nor a flag such as \"in progress\". Instead " + remedyInbox,
 		symptomOf: []cause{refusesDuplicate},
 	},
 	claimMayExpire: {
 		title: "a message that has failed once is still deferred",
-		cost:  "the message is stuck, unless the handler's mark for work in progress expires",
-		remedy: "if the mark expires, run again with a --wait of that length, such as --wait 60s. Otherwise " +
+		cost:  "the message is stuck, unless the handler's flag for work in progress expires",
+		remedy: "if the flag expires, run again with a --wait of that length, such as --wait 60s. Otherwise " +
 			remedyInbox,
 		symptomOf: []cause{refusesDuplicate, neverRetried},
 	},

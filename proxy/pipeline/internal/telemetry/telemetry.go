@@ -191,7 +191,7 @@ func (t *Telemetry) warnOnceOfRebus(m *message.Message) {
 	if shouldWarn {
 		t.warnings.Warn("a message that Rebus deferred was skipped as a duplicate: it keeps its ID",
 			"id", m.LogID(),
-			"hint", "to process each deferral, wait until the queue is empty and set DEDUP_ID_FROM=message-id+header:"+
+			"hint", "to process such messages, wait until the queue is empty and set DEDUP_ID_FROM=message-id+header:"+
 				rebusDeferrals+",message-id")
 	}
 }

@@ -25,7 +25,7 @@ type contender struct {
 var contenders = []contender{
 	{name: "plain consumer", work: (*consumer).Forward},
 	{name: "`SET NX` before the work", work: (*consumer).claimFirst},
-	{name: "mark after the work", work: (*consumer).markAfter},
+	{name: "flag after the work", work: (*consumer).markAfter},
 	{name: "rabbitonce, `retry`", unknown: "retry"},
 	{name: "rabbitonce, `deadletter`", unknown: "deadletter"},
 	{name: "rabbitonce, `lookup`", unknown: "lookup"},

@@ -49,7 +49,7 @@ func TestACallThatExpiresInThePrefetchIsNotSent(t *testing.T) {
 			w.Want("has a record", w.Record("call").State != 0, c.requests > 0)
 			w.WantLogged(1-c.requests, callExpired)
 			r.WantMetric("rabbitonce_expired_calls_total", float64(1-c.requests))
-			w.Want("has a notice", strings.Contains(r.Command("inspect", world.Queue).Stdout, "before their turn"), c.requests == 0)
+			w.Want("has a notice", strings.Contains(r.Command("inspect", world.Queue).Stdout, "before they could be sent"), c.requests == 0)
 			w.WantQueue(world.Queue, 0, 0)
 		})
 	}
