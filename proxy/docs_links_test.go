@@ -19,15 +19,17 @@ import (
 
 var pageLink = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 
-// TestLinksLeadSomewhere follows relative links, and the anchors of those that lead to a page.
-func TestLinksLeadSomewhere(t *testing.T) {
-	chartPages := []string{
+func chartPages() []string {
+	return []string{
 		"charts/README.md", "charts/kustomize/README.md", "charts/policy/README.md",
 		"charts/rabbitonce/README.md", "charts/rabbitonce-library/README.md",
 	}
+}
 
+// TestLinksLeadSomewhere follows relative links, and the anchors of those that lead to a page.
+func TestLinksLeadSomewhere(t *testing.T) {
 	followed := 0
-	for _, page := range slices.Concat(pages(t), chartPages) {
+	for _, page := range slices.Concat(pages(t), chartPages()) {
 		for _, link := range pageLink.FindAllStringSubmatch(doctest.Read(t, page), -1) {
 			file, anchor, _ := strings.Cut(link[1], "#")
 			if strings.Contains(link[1], "://") {
@@ -43,6 +45,26 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 	if followed == 0 {
 		t.Error("no relative link was found")
+	}
+}
+
+// TestOperatorsAreNotSentIntoGoSource: a page gives the fact in place. Only the pages for contributors link to the
+// product's source, and any page may link to an example that runs.
+func TestOperatorsAreNotSentIntoGoSource(t *testing.T) {
+	for _, page := range slices.Concat(pages(t), chartPages()) {
+		if strings.HasPrefix(page, "docs/6-internals/") || page == "docs/CONTRIBUTING.md" {
+			continue
+		}
+
+		for _, link := range pageLink.FindAllStringSubmatch(doctest.Read(t, page), -1) {
+			file, _, _ := strings.Cut(link[1], "#")
+			target := filepath.Join(filepath.Dir(page), file)
+			isExample := strings.HasPrefix(target, "docs/examples/") || strings.HasPrefix(filepath.Base(target), "example")
+
+			if filepath.Ext(target) == ".go" && !isExample {
+				t.Errorf("%s links to %s: say on the page what the reader must know", page, link[1])
+			}
+		}
 	}
 }
 
