@@ -29,7 +29,7 @@ func chartPages() []string {
 // TestLinksLeadSomewhere follows relative links, and the anchors of those that lead to a page.
 func TestLinksLeadSomewhere(t *testing.T) {
 	followed := 0
-	for _, page := range slices.Concat(pages(t), chartPages()) {
+	for _, page := range slices.Concat(pages(t), chartPages(), []string{".ci/README.md"}) {
 		for _, link := range pageLink.FindAllStringSubmatch(doctest.Read(t, page), -1) {
 			file, anchor, _ := strings.Cut(link[1], "#")
 			if strings.Contains(link[1], "://") {
