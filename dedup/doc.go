@@ -1,37 +1,92 @@
-// Package dedup is the claim store: it decides who may process a message ID and records the result.
+// Package dedup lets one of many processes work on a message ID, and records the result, so that duplicates are skipped.
+// It needs no broker. Package forward can do the work, as an HTTP request.
 //
-// A [Store] keeps its records in a backend: Redis, an SQL database or memory. backend.go lists what a new kind of
-// store must implement.
+// A [Store] keeps one [Record] for each ID, in Redis, an SQL database or memory. [NewMemory] returns one that needs no
+// server, and [New] any other:
 //
-// # Protocol
+//	store, err := dedup.New(dedup.Config{Store: dedup.StoreRedis, RedisURL: "redis://127.0.0.1:6379/0"})
+//	if err != nil {
+//		log.Fatal(err)
+//	}
+//	defer store.Close()
 //
-// Each pair of consumer and message ID has one key, which always expires and holds a small binary [Record]. Every
-// operation is one atomic step on one key, timed by the store's clock. The rules exist twice: in scripts/protocol.lua
-// for Redis, with the reason for each, and in protocol.go for the other stores. A conformance suite and a model-based
-// test keep them equal.
+// A URL in a variable needs a conversion to [secure.Secret], of package dedup/secure, which keeps it out of logs.
 //
-// An error is never a verdict, because only the reply may have been lost. Retry with the same [Token].
+// Claim the ID, do the work, and record how it ended. Package dedup/id makes the key, with [id.Key]:
 //
-// A claim is kept by its holder's [Lease] or, for long work, by the reports of a [Job]. The record is the same in both
-// cases.
+//	// once calls work unless the ID is claimed or finished. It reports whether the message is done, and may be acked.
+//	func once(ctx context.Context, store *dedup.Store, messageID string, work func(context.Context) error) (bool, error) {
+//		request := dedup.ClaimRequest{
+//			Key:       id.Key("shop", "orders", id.ID{Value: messageID}),
+//			Token:     dedup.NewToken(),
+//			Lease:     time.Minute,
+//			Deadline:  time.Minute,    // by then the work has certainly ended
+//			Retention: 48 * time.Hour, // so long are duplicates recognized
+//		}
 //
-// # Life cycle and goroutines
+//		claim, err := store.Claim(ctx, request)
+//		if err != nil {
+//			return false, err
+//		}
+//		if claim.Verdict != dedup.Claimed {
+//			return claim.Verdict == dedup.Done, nil
+//		}
+//		defer claim.Lease.Drop()
 //
-// [New] does not connect; operations connect on demand. [Store.Run] renews leases until its context ends, then closes
-// the store. A program that holds no lease needs only [Store.Close].
+//		workCtx, cancel := context.WithTimeout(ctx, claim.Lease.DeadlineLeft())
+//		defer cancel()
 //
-// Run's goroutine decides when a lease is renewed and when it has run out (renewer.go). The batcher has one goroutine
-// per batch in flight, and Close waits for them (batcher.go). In a cluster, a batch starts and awaits one more
-// goroutine per node. With a database, Run starts and awaits a goroutine that removes expired rows (sql.go).
+//		if workErr := work(workCtx); workErr != nil {
+//			_, err = store.Wait(ctx, claim.Lease, 10*time.Second, dedup.WaitUnknown)
+//			return false, errors.Join(workErr, err)
+//		}
+//
+//		err = store.Succeed(ctx, request.Key, http.StatusNoContent, request.Fingerprint, request.Retention)
+//		return err == nil, err
+//	}
+//
+// # Verdicts
+//
+// [Store.Claim] answers with one of these:
+//
+//   - [Claimed]: do the work, and then end the claim.
+//   - [Done]: the work has succeeded before. Ack the message.
+//   - [Busy], [Waiting]: another claim holds the ID, or its retry is not due. Keep the message, and claim again after
+//     Claim.Wait.
+//   - [Dead]: the ID was given up with [Store.Bury].
+//   - [Conflict]: the ID was used with another body. This needs Compare and Fingerprint in the request.
+//
+// An error is never a verdict, because only the reply may have been lost. To learn the verdict, retry with the same [Token].
+//
+// # Ending a claim
+//
+//   - The work succeeded: call [Store.Succeed] until it returns nil, and then [Lease.Drop]. The example tries only once.
+//     If that fails, the work is repeated after the claim has run out.
+//   - It failed, or was put off: call [Store.Wait] with [WaitFailed] or [WaitDeferred], and the delay until the retry.
+//   - It may have been done, as after a timeout: call [Store.Wait] with [WaitUnknown]. The retry then also waits for
+//     the deadline. The example takes every error for this case, which is the safest.
+//   - It never began: call [Store.Release].
+//   - It can never succeed: call [Store.Bury].
+//
+// If a process dies, its claim is granted to another once both the lease and the deadline have passed. Work can thus
+// run twice, after a crash or an unknown outcome. Claim.Record.EverUnknown tells the next attempt so.
+//
+// # Life cycle
+//
+// [New] does not connect; operations connect on demand. [Store.Close] waits for those in flight.
+//
+// Start [Store.Run] in a goroutine if work can outlast its lease, or if the store is a database. Run renews the leases and
+// removes a database's expired rows until its context ends, and then closes the store.
 //
 // # Guarantees
 //
-//   - While a [Lease] has time left, no other claim on its record is granted, unless a report has ended the claim.
+//   - While a [Lease] has time left, no other claim on its record is granted, unless a report on a [Job] has ended the claim.
 //   - After Succeed returned nil, no claim on the ID is granted until the record expires.
+//   - Every operation is one atomic step on one key, timed by the store's clock.
 //   - Concurrent operations on one key run in any order. Sequential operations keep their order, except that an
 //     operation which returned an error may still take effect later.
 //
 // The guarantees require a store that loses no acknowledged write and whose clock does not jump forward by more than
-// the leases have to spare. A failover can lose writes; DEDUP_WAIT_REPLICAS or a synchronous standby protects
+// the leases have to spare. A failover can lose writes; Config.WaitReplicas or a synchronous standby protects
 // successes against that.
 package dedup

@@ -1,13 +1,57 @@
-// Package forward sends one message to the service as one POST, over HTTP or FastCGI, and reports the outcome.
+// Package forward sends one message to a service as one POST, over HTTP or FastCGI, and says what the answer means.
+// It needs no broker and no store. To skip duplicates, claim each ID with package dedup first.
 //
-// A Client serves one queue. Post builds the request (headers.go), sends it (post.go) on a new or pooled connection
-// (conn.go, pool.go), reads the answer (answer.go) and maps it to an Outcome (classify.go). Probe checks that the
-// service accepts requests. Lookup asks the service about a request whose outcome is unknown. Errors never contain
-// secrets (internal/secret). FastCGI differs only in its URLs (fastcgi_target.go) and on the wire (protocol.go,
-// fastcgi_post.go).
+// A [Client] serves one queue. This one lets only 204 count as a success:
 //
-// A Login supplies the session for these requests (session.go). The health check (healthcheck.go) shows when a session
-// has ended, and whether a rejection was due to that (rejection.go).
+//	config := forward.Config{
+//		URL:         serviceURL, // such as http://127.0.0.1:8080/orders
+//		Timeout:     30 * time.Second,
+//		Concurrency: 1,
+//		OnUnknown:   forward.UnknownRetry,
+//	}
+//	if err := config.StatusDone.EnvDecode("204"); err != nil {
+//		log.Fatal(err)
+//	}
+//
+//	client, err := forward.New(config, "orders")
+//	if err != nil {
+//		log.Fatal(err)
+//	}
+//	defer client.Close()
+//
+//	request := &forward.Request{
+//		IdempotencyKey: "order-17",
+//		Attempt:        1,
+//		ContentType:    "application/json",
+//		Body:           []byte(`{"amount": 2490}`),
+//	}
+//	result := client.Post(context.Background(), request)
+//
+//	fmt.Println(result.Status, result.Outcome, result.Outcome == forward.Done)
+//
+// Those four fields of [Config] are required: the defaults in its tags apply only to the program's settings. Without
+// StatusDone, every 2xx is a success, even the 200 of a login page or of a script that has crashed.
+//
+// # Outcomes
+//
+// [Client.Post] returns no error, but a [Result] with one of these outcomes:
+//
+//   - [Done]: the service has done the work.
+//   - [Defer]: it asks for the message later, as with 429 or 503. Result.RetryAfter has the delay, if it named one.
+//   - [Fail]: this attempt failed, as with 500, and another may succeed.
+//   - [Reject]: no attempt will succeed, as with 400.
+//   - [Unreachable]: the service got no request, so it is safe to send again.
+//   - [Unknown]: the work may have been done, as after a timeout, a 502, or a 2xx that StatusDone lacks. If you send the
+//     message again, set Request.OutcomeUnknown.
+//   - [Accepted]: the service has started a job, and will report to Request.ReportURL.
+//
+// The service can also name the outcome in the header Delivery-Action, which takes precedence over the status.
+// docs/5-reference/http.md lists all statuses and headers.
+//
+// # What the caller does
+//
+// Post sends at once, and only once. Retries are up to the caller, and so is keeping to Config.Rate, Config.Concurrency,
+// Config.OnUnknown and Config.UnknownMax.
 //
 // # Guarantees
 //
@@ -15,15 +59,16 @@
 // byte. The Transport of net/http retries in more cases, so this package does not use it.
 //
 // A failed request is Unreachable only if no byte of it was handed to the operating system, or if the port provably
-// refuses plain HTTP (tlsport.go) or speaks another protocol (wrongport.go). Every other request without a complete
-// answer is Unknown, because the service may have done the work.
+// refuses plain HTTP or speaks another protocol. Every other request without a complete answer is Unknown, because the
+// service may have done the work.
 //
-// A success counts when the exchange has ended. Post reads a long one to its end (answer_rest.go), and finishes the upload
-// after an early one (upload.go), because hanging up would abort the handler.
+// A success counts when the exchange has ended. Post reads a long one to its end, and finishes the upload after an early
+// one, because hanging up would abort the handler.
 //
-// # Life cycle and goroutines
+// Errors never contain secrets.
 //
-// New opens no connection. Post runs on the caller's goroutine. A second goroutine writes a large body while the answer
-// is read, and ends before Post returns. A timer closes connections that were idle for too long, and Close closes the
-// rest. A login runs on a goroutine of its own, which Close ends and waits for.
+// # Life cycle
+//
+// [New] opens no connection. Post runs on the caller's goroutine, and several calls may run at once. Connections are
+// kept for later requests. [Client.Close] closes them, and ends a login that is running.
 package forward

@@ -23,7 +23,7 @@ const (
 	statusCount   = highestStatus - lowestStatus + 1
 )
 
-// EnvDecode parses the list for go-envconfig.
+// EnvDecode sets the list from a text such as "204" or "200-299,409". Its name is the one that go-envconfig calls.
 func (s *Statuses) EnvDecode(text string) error {
 	*s = nil
 	if text == "" { // not set

@@ -2,6 +2,7 @@ package id_test
 
 import (
 	"fmt"
+	"log"
 
 	"rabbitonce/dedup/id"
 )
@@ -9,9 +10,20 @@ import (
 // The first source that has a value gives the ID.
 func Example() {
 	sources := id.ParseSources("message-id,json:/order")
+	if problems := sources.Problems(); len(problems) > 0 {
+		log.Fatal(problems)
+	}
 
-	found, ok := sources.Identify(id.Envelope{Body: []byte(`{"order": "A-17"}`)})
+	message := id.Envelope{Body: []byte(`{"order": "A-17"}`)}
+	found, ok := sources.Identify(message)
+	if !ok {
+		log.Fatal("the message has no ID")
+	}
 
-	fmt.Println(found.Value, ok)
-	// Output: A-17 true
+	fmt.Println(found.Value)                     // A-17
+	fmt.Println(id.Key("shop", "orders", found)) // shop:orders%from=json%3A/order:A-17
+
+	// Output:
+	// A-17
+	// shop:orders%from=json%3A/order:A-17
 }

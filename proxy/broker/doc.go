@@ -1,5 +1,7 @@
 // Package broker connects to RabbitMQ and explains its errors.
 //
+// This package is a part of the program, and not meant for import.
+//
 // Only this package and those below it import the AMQP library. The library's automatic recovery is not used: it
 // reopens a channel with delivery tags that restart at 1, so the ack of an old delivery would settle a new one.
 //

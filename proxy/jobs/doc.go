@@ -1,5 +1,7 @@
 // Package jobs tracks the jobs that a service has accepted, limits their number and records their reports.
 //
+// This package is a part of the program, and not meant for import.
+//
 // A job is an attempt that outlives its HTTP request. Only its record in the store decides what happens to its message,
 // and which replica owns the job: the token in the record begins with the name of the replica that sent the request,
 // and a restart keeps that name. Any replica records a report, but only the owner counts the job towards its limit, its

@@ -1,5 +1,7 @@
 // Package outbound publishes the service's own messages and reports what became of each.
 //
+// This package is a part of the program, and not meant for import.
+//
 // It never buffers or repeats a message. Its connection is separate from that of dead letters. Messages to one exchange
 // share a channel; on the default exchange, messages to one queue do, and all replies to queues that the broker named.
 // An idle channel closes after a minute or two, or as soon as the broker's channel_max keeps another from opening.

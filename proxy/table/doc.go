@@ -1,5 +1,7 @@
 // Package table reads the table in which a service stores each Idempotency-Key, in PostgreSQL, MariaDB or MySQL.
 //
+// This package is a part of the program, and not meant for import.
+//
 // It only reads, and it connects on first use. A lookup tells a committed key from one that an open transaction may
 // still commit. No lookup can see a request that begins later: the table's unique index stops that one, so a table
 // without it is refused. The index also stops an insert that waits for a lock in MariaDB or MySQL, or runs on another
