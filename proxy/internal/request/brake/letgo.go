@@ -31,8 +31,6 @@ const (
 type Queue interface {
 	// MessageTTL returns the queue's TTL, or policy.Never.
 	MessageTTL() time.Duration
-	// CanFillUp reports whether the queue has a length limit.
-	CanFillUp() bool
 	// IsNearlyFull reports whether the queue is near that limit.
 	IsNearlyFull() bool
 }
@@ -48,8 +46,9 @@ type drops struct {
 
 // Check is what a look at a braked queue has found.
 type Check struct {
-	Relieved   bool // another consumer takes the waiting messages, so the brake has no need to let go
-	HasBacklog bool // messages wait, and grow older
+	Relieved      bool // another consumer takes the waiting messages, so the brake has no need to let go
+	HasReady      bool // messages wait in the broker
+	HasDeliveries bool // messages wait in this replica, or are being tried
 }
 
 // standstill is what the checks have found since the brake came on.
@@ -90,14 +89,6 @@ func (b *Brake) ForgetExpiration() {
 	b.drops.expirationUntil = time.Time{}
 }
 
-// QueueCanDrop reports whether the broker is known to drop or refuse messages if the queue stands still.
-func (b *Brake) QueueCanDrop() bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-
-	return b.drops.arePossible()
-}
-
 // CameOn returns a channel that receives when the brake has come on. The receiver should then call [Brake.NoteCheck] at
 // once, and after each CheckInterval until the brake is off.
 func (b *Brake) CameOn() <-chan struct{} { return b.cameOn }
@@ -111,8 +102,7 @@ func (b *Brake) NoteCheck(check Check) {
 	b.isAlone = !check.Relieved
 
 	// A brake can be on for hours without holding a new message. That time must not count against the next ones.
-	holdsNewMessages := b.level == All || b.drops.ordered
-	if !check.HasBacklog || !holdsNewMessages {
+	if !b.holdsBacklogLocked(check) {
 		b.backlogSince = time.Now()
 	}
 
@@ -122,6 +112,25 @@ func (b *Brake) NoteCheck(check Check) {
 	if hasLetGo {
 		b.onLetGo()
 	}
+}
+
+// holdsBacklogLocked reports whether new messages grow older because of the brake.
+func (b *Brake) holdsBacklogLocked(check Check) bool {
+	holdsNewMessages := b.level == All || b.drops.ordered
+	if !holdsNewMessages {
+		return check.HasReady && !b.proven // until the first success, new messages get only a few slots
+	}
+
+	// Beside another consumer, the few deliveries that wait here are no reason to send all later ones.
+	return check.HasReady || check.HasDeliveries && !check.Relieved
+}
+
+// Lifetime returns how long a message may wait in the queue, as far as the brake knows, or policy.Never.
+func (b *Brake) Lifetime() time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	return b.drops.lifetime()
 }
 
 // InForce returns what the brake really holds: its [Brake.Level], or less if it has let go.
@@ -176,10 +185,6 @@ func (b *Brake) letGoLocked() Drop {
 		return b.lastDrop
 	}
 	return NoDrop
-}
-
-func (d *drops) arePossible() bool {
-	return d.queue != nil && (d.queue.CanFillUp() || d.lifetime() != policy.Never)
 }
 
 // lifetime returns how long a message may wait in the queue, or policy.Never.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/request/brake"
 	"rabbitonce/proxy/pipeline/internal/message"
 )
@@ -40,6 +41,7 @@ type dropWatch struct {
 	source  *Source
 	session *Session
 
+	counted  bool // the broker has answered at least once
 	ready    int  // as of the latest count
 	relieved bool // as of the latest check
 }
@@ -69,38 +71,46 @@ func (q *Source) watchDrops(ctx context.Context, s *Session) {
 	}
 }
 
-// check asks no server while the brake has nothing to hold, or about a queue that drops nothing.
+// check asks no server about a queue that drops nothing, or again while the brake has nothing to hold.
 func (w *dropWatch) check(ctx context.Context) brake.Check {
 	q := w.source
+	guard := q.Loop.Guard
 	held := q.Waits.Count()
-	hasDeliveries := held > 0 || q.Handlers.InFlight.Busy()
+	found := brake.Check{HasDeliveries: held > 0 || q.Handlers.InFlight.Busy(), Relieved: w.relieved}
 
-	if q.Loop.Limiter.Brake() == nil || !q.Loop.Limiter.Holds.QueueCanDrop() {
-		q.Loop.Guard.LearnWaiting(0)
-		return brake.Check{Relieved: w.relieved, HasBacklog: hasDeliveries}
+	canDrop := guard.CanFillUp() || q.Loop.Limiter.Holds.Lifetime() != policy.Never
+	isIdle := w.counted && !found.HasDeliveries && q.Loop.Limiter.Brake() == nil
+	if !canDrop || isIdle {
+		guard.LearnWaiting(0)
+		return found
 	}
 
-	before := w.ready
-	w.count(ctx)
-	q.Loop.Guard.LearnWaiting(int64(w.ready) + held)
-
-	growth := min(max(w.ready-before, 0), before) // the first count shows a backlog, and no growth
+	growth := w.count(ctx)
+	guard.LearnWaiting(int64(w.ready) + held)
 	w.relieved = w.isRelieved(growth)
 
-	// Beside another consumer, the few deliveries that wait here are no reason to send all later ones.
-	hasBacklog := w.ready > 0 || hasDeliveries && !w.relieved
-	return brake.Check{Relieved: w.relieved, HasBacklog: hasBacklog}
+	found.Relieved = w.relieved
+	found.HasReady = w.ready > 0 || !w.counted // a new session may find the backlog of an earlier one
+	return found
 }
 
-// count keeps the previous count if the broker gives none. The session reports what is wrong.
-func (w *dropWatch) count(ctx context.Context) {
+// count returns by how many messages the queue has grown since the previous count. If the broker does not answer, that
+// count stays, and the session reports what is wrong.
+func (w *dropWatch) count(ctx context.Context) (growth int) {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 
 	ready, _, err := w.session.Consumer.Count(ctx)
-	if err == nil {
-		w.ready = ready
+	if err != nil {
+		return 0
 	}
+
+	if w.counted {
+		growth = max(ready-w.ready, 0)
+	}
+	w.ready = ready
+	w.counted = true
+	return growth
 }
 
 // isRelieved reports whether another consumer takes the messages that this replica leaves in the queue. growth is by
@@ -116,8 +126,12 @@ func (w *dropWatch) isRelieved(growth int) bool {
 	}
 
 	// The list of replicas lags, so two that meet the same bad messages rely on each other for some seconds.
-	listMayLag := time.Since(q.Loop.Limiter.Holds.State().Since) < checksToBelieve*brakeCheckInterval
-	if listMayLag && q.Loop.Guard.Room() <= int64(minRoomToRely+2*growth) {
+	const longestLag = checksToBelieve * brakeCheckInterval
+	holds := q.Loop.Limiter.Holds
+
+	listMayLag := time.Since(holds.State().Since) < longestLag
+	outlastsLag := q.Loop.Guard.Room() > int64(minRoomToRely+2*growth) && holds.Lifetime() > 2*longestLag
+	if listMayLag && !outlastsLag {
 		return false
 	}
 

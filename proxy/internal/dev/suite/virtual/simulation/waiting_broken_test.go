@@ -107,16 +107,6 @@ func TestBrokenUnderLimits(t *testing.T) {
 // forbidWaitQueues makes every move and dead letter fail, by taking the right to the default exchange.
 func forbidWaitQueues(d *day) { d.Broker.ForbidWriting("") }
 
-func (d *day) wantDeadLettersBelow(limit int) {
-	d.t.Helper()
-
-	count, _ := d.Broker.Count(world.DeadLetterQueue)
-	d.t.Logf("after %v: %d dead letters, %d requests", d.Elapsed().Round(time.Minute), count, len(d.Requests()))
-	if count >= limit {
-		d.t.Errorf("%d dead letters, want fewer than %d", count, limit)
-	}
-}
-
 func TestBrokenQueueWithATTLKeepsHeldRetriesUnacked(t *testing.T) {
 	options := world.Options{Arguments: amqp.Table{"x-message-ttl": int64(3_600_000)}}
 

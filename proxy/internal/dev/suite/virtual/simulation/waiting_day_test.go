@@ -258,3 +258,13 @@ func (d *day) countWaitsAbove(limit time.Duration) (count int) {
 	}
 	return count
 }
+
+func (d *day) wantDeadLettersBelow(limit int) {
+	d.t.Helper()
+
+	count, _ := d.Broker.Count(world.DeadLetterQueue)
+	d.t.Logf("after %v: %d dead letters, %d requests", d.Elapsed().Round(time.Minute), count, len(d.Requests()))
+	if count >= limit {
+		d.t.Errorf("%d dead letters, want fewer than %d", count, limit)
+	}
+}

@@ -183,6 +183,41 @@ func TestBrakeHoldsAFreshBacklogHoweverLongItHasBeenOn(t *testing.T) {
 	})
 }
 
+func TestBrakeCountsAPauseTowardsTheTTL(t *testing.T) {
+	runDay(t, "with a backlog", 1, withTTL(6*time.Minute), func(d *day) {
+		d.failWith(everyMessage("422"))
+		d.publish("good", 100)
+		d.deploy()
+
+		d.Until(30 * time.Second)
+		d.replicas[0].SetPaused(true)
+		d.Until(4 * time.Minute)
+		d.replicas[0].SetPaused(false)
+
+		time.Sleep(30 * time.Second)
+		d.WantQueue(world.DeadLetterQueue, 100, 0)
+	})
+}
+
+func TestBrakeOpensAllSlotsBeforeATTLEnds(t *testing.T) {
+	options := withTTL(2 * time.Minute)
+	options.Environ = []string{"FORWARD_CONCURRENCY=32"}
+
+	runDay(t, "slow failures at a start", 1, options, func(d *day) {
+		d.Handle(func(r world.Request) world.Reply {
+			reply := d.answer(r)
+			reply.Delay = 5 * time.Second
+			return reply
+		})
+
+		d.failWith(badMessages("500"))
+		d.publish("bad", 250)
+		d.publish("good", 200)
+		d.deploy("RETRY_BACKOFF=10m")
+		d.wantWaitsWithin(3 * time.Minute)
+	})
+}
+
 func TestBrakeHoldsMessagesThatDoNotExpireAfterOneThatDoes(t *testing.T) {
 	runDay(t, "an expiration of a second", 1, world.Options{}, func(d *day) {
 		d.deploy()
@@ -216,17 +251,27 @@ func TestBrakePassesOverNoCallThatMustExpire(t *testing.T) {
 
 // Each learns only after some seconds that the other is braked too.
 func TestBrokenReplicasDoNotRelyOnEachOther(t *testing.T) {
-	runDay(t, "a small length limit", 2, world.Options{Arguments: amqp.Table{"x-max-length": int64(20)}}, func(d *day) {
-		d.deploy()
-		d.warmUp()
-		d.failWith(badMessages("422"))
-		d.publish("bad", 4) // so that the dead-letter queue is ready
-		time.Sleep(5 * time.Second)
+	for name, c := range map[string]struct {
+		options world.Options
+		traffic traffic
+	}{
+		"a small length limit": {world.Options{Arguments: amqp.Table{"x-max-length": int64(20)}}, traffic{600, 10 * time.Millisecond}},
+		"a fast queue":         {world.Options{Arguments: amqp.Table{"x-max-length": int64(400)}}, traffic{1000, 4 * time.Millisecond}},
+		"a short TTL":          {withTTL(time.Second), traffic{300, 20 * time.Millisecond}},
+	} {
+		runDay(t, name, 2, c.options, func(d *day) {
+			d.deploy()
+			d.warmUp()
+			d.failWith(badMessages("422"))
+			d.publish("bad", 4) // so that the dead-letter queue is ready
+			time.Sleep(5 * time.Second)
 
-		d.failWith(everyMessage("422"))
-		d.publishGood(traffic{count: 600, gap: 10 * time.Millisecond})
-		d.wantLetGo("length")
-	})
+			d.failWith(everyMessage("422"))
+			d.publishGood(c.traffic)
+			time.Sleep(10 * time.Second)
+			d.WantQueue(world.DeadLetterQueue, 4+c.traffic.count, 0)
+		})
+	}
 }
 
 func TestBrokenReleaseIsBrakedAgainAfterOneShortLivedMessage(t *testing.T) {
