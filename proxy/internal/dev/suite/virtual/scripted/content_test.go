@@ -107,7 +107,7 @@ func TestUnusualResponsesHaveTheirOutcome(t *testing.T) {
 	}{
 		"error page":      {world.Reply{Body: fatal}, "fail"},
 		"late error":      {world.Reply{Body: strings.Repeat(" ", 64<<10-len(fatal)) + fatal}, "fail"},
-		"unread error":    {world.Reply{Body: strings.Repeat(" ", 64<<10) + fatal}, "done"},
+		"later error":     {world.Reply{Body: strings.Repeat(" ", 64<<10) + fatal}, "fail"},
 		"malformed error": {world.Reply{Raw: "HTTP/1.1 200 OK\r\noops\r\n\r\n" + fatal}, "fail"},
 		"the action wins": {world.Reply{Body: fatal, Header: http.Header{"Delivery-Action": {"done"}}}, "done"},
 		"error in a 400":  {world.Reply{Status: 400, Body: fatal}, "reject"},
