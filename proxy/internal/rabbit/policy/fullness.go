@@ -8,6 +8,8 @@ import (
 const (
 	// lengthMargin is the least room, in messages, that a queue needs for what arrives between two counts.
 	lengthMargin = 1000
+	// byteMargin is the same for a byte limit, which also keeps half of its bytes free.
+	byteMargin = 200
 	// bodyWeight says how slowly the typical size of a body follows the deliveries.
 	bodyWeight = 8
 )
@@ -46,18 +48,20 @@ func (g *Guard) CanFillUp() bool {
 func (g *Guard) IsNearlyFull() bool {
 	limits := &g.Verdict().Source
 	messages := g.contents.waiting.Load()
-	bytes := messages * g.contents.bodySize.Load()
+	fitting := g.messagesWithinByteLimit()
 
 	nearLength := messages >= limits.fullAtLength-max(limits.fullAtLength/10, lengthMargin)
-	nearBytes := bytes >= limits.fullAtBytes/2
+	nearBytes := messages >= fitting-max(fitting/2, byteMargin)
 	return nearLength || nearBytes
 }
 
 // Room returns about how many more messages the source queue takes, as of the latest LearnWaiting.
 func (g *Guard) Room() int64 {
-	limits := &g.Verdict().Source
-	bodySize := max(g.contents.bodySize.Load(), 1)
-
-	capacity := min(limits.fullAtLength, limits.fullAtBytes/bodySize)
+	capacity := min(g.Verdict().Source.fullAtLength, g.messagesWithinByteLimit())
 	return capacity - g.contents.waiting.Load()
+}
+
+func (g *Guard) messagesWithinByteLimit() int64 {
+	bodySize := max(g.contents.bodySize.Load(), 1)
+	return g.Verdict().Source.fullAtBytes / bodySize
 }
