@@ -57,7 +57,7 @@ func returnsAreFree(conn *broker.Connection) bool {
 func (g *alarmGuard) mustAwaitAlarm(ctx context.Context, conn *broker.Connection) bool {
 	p := g.pass
 
-	putsBack := p.NeedsQueue && !p.ReadOnly && !p.ForDeletion
+	putsBack := p.putsBack()
 	if putsBack && p.Total > 0 {
 		return true
 	}

@@ -6,7 +6,8 @@
 // That is skipped if the management API shows that the queue has no such limit. alarm.go protects dead letters
 // while the broker accepts no copies.
 //
-// A dead letter that is moved or put back is acknowledged only after the broker has confirmed its copy.
+// A dead letter that is moved or put back is acknowledged only after the broker has confirmed its copy. room.go keeps a
+// message that is put back from pushing another out of a full queue.
 //
 // A copy keeps the body, properties and headers, except for three values that move into headers (move.go): a user-id that
 // the broker refuses from this user, a CC that would route the copy elsewhere, and a priority that would keep a long pass

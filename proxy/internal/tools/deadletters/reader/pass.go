@@ -74,6 +74,7 @@ type Pass struct {
 	inFlight     int                // publishes without a result
 	results      chan publishResult // has capacity for all publishes in flight
 	nextAllowed  time.Time          // when the rate allows the next one to leave
+	room         *room              // nil unless the source queue drops its oldest message when it is full
 	stuck        int                // compressed dead letters that could not be put back
 	lastStuckErr error
 	hasTakenOut  bool
@@ -173,6 +174,10 @@ func (p *Pass) checkAndTransfer(
 		if err := broker.CheckQueue(source.Conn, destination, broker.AccessWrite); err != nil {
 			return explainMissing(err, destination, errors.New("create it first, nothing was put back"))
 		}
+	}
+
+	if p.putsBack() {
+		p.room = readRoom(readCtx, guard.cfg, &p.Queue, source.Conn)
 	}
 
 	// Announce makes this reader known, waits for another reader to end, and counts the messages.

@@ -48,6 +48,9 @@ type Plan struct {
 	Alarm func(error)
 }
 
+// putsBack reports whether the pass may publish to the source queue.
+func (p *Plan) putsBack() bool { return p.NeedsQueue && !p.ReadOnly && !p.ForDeletion }
+
 // Step is what becomes of a dead letter.
 type Step struct {
 	remove  bool

@@ -1,0 +1,117 @@
+package scripted
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/dev/kit/fakebroker"
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/world"
+)
+
+// commandsThatPutBack put all dead letters back.
+var commandsThatPutBack = map[string][]string{
+	"redrive":        {"redrive", world.Queue},
+	"unlimited rate": {"redrive", world.Queue, "--rate", "0"},
+	"retry":          {"dead-letters", "retry", world.Queue, "--all"},
+}
+
+func limitedTo(length int64) world.Options {
+	return world.Options{Arguments: amqp.Table{"x-max-length": length}}
+}
+
+// wantNoneLost checks that the queue has the first n of all dead letters, and the dead-letter queue the others.
+func wantNoneLost(w *world.World, all []string, n int) {
+	w.Want("the queue", idsInQueue(w, world.Queue), all[:n])
+	w.Want("dead letters", len(idsInQueue(w, world.DeadLetterQueue)), len(all)-n)
+}
+
+func TestPuttingBackKeepsPaceWithAQueueThatDropsItsOldest(t *testing.T) {
+	for name, command := range commandsThatPutBack {
+		world.RunCase(t, name, limitedTo(20), func(_ *testing.T, w *world.World) {
+			w.Declare(world.DeadLetterQueue, nil)
+			all := fillDeadLetterQueue(w, 150)
+			w.Handle(world.Always(world.Reply{Delay: 4 * time.Second}))
+			startSettled(w, "first")
+
+			w.Want("the exit code", w.Command(command...).Code, 0)
+			time.Sleep(10 * time.Minute)
+
+			w.Want("requests", len(w.Requests()), len(all))
+			w.WantDeadLetters()
+		})
+	}
+}
+
+func TestPuttingBackStopsIfNoRoomComes(t *testing.T) {
+	for name, command := range commandsThatPutBack {
+		world.RunCase(t, name, limitedTo(100), func(t *testing.T, w *world.World) {
+			w.Declare(world.DeadLetterQueue, nil)
+			all := fillDeadLetterQueue(w, 150)
+
+			result := w.Command(command...)
+
+			w.Want("the exit code", result.Code, 1)
+			must.Contain(t, result.Stderr, "nothing is lost", "max-length 100", "raise the limit")
+			wantNoneLost(w, all, 50)
+		})
+	}
+}
+
+func TestPuttingBackMindsEachKindOfLengthLimit(t *testing.T) {
+	size := int64(len(world.Message("a-0").Body))
+	withAPI := []string{"RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress}
+
+	for name, c := range map[string]struct {
+		options world.Options
+		policy  map[string]any
+		putBack int // of 8
+	}{
+		"length 1":       {options: limitedTo(1), putBack: 1},
+		"a distant one":  {options: limitedTo(10_000), putBack: 8},
+		"a policy":       {options: world.Options{Environ: withAPI}, policy: map[string]any{"max-length": 6}, putBack: 3},
+		"bytes":          {options: world.Options{Arguments: amqp.Table{"x-max-length-bytes": 6 * size}}, putBack: 3},
+		"too few bytes":  {options: world.Options{Arguments: amqp.Table{"x-max-length-bytes": size - 1}}, putBack: 0},
+		"reject-publish": {options: world.Options{Arguments: amqp.Table{"x-max-length": int64(8), "x-overflow": "reject-publish"}}, putBack: 8},
+	} {
+		world.RunCase(t, name, c.options, func(_ *testing.T, w *world.World) {
+			if c.policy != nil {
+				w.Broker.SetPolicy(fakebroker.Policy{Name: "limit", Pattern: "^orders$", Definition: c.policy})
+			}
+			w.Declare(world.DeadLetterQueue, nil)
+			all := fillDeadLetterQueue(w, 8)
+
+			result := w.Command("redrive", world.Queue)
+
+			w.Want("it succeeded", result.Code == 0, c.putBack == len(all))
+			wantNoneLost(w, all, c.putBack)
+		})
+	}
+}
+
+func TestWaitingForRoomHoldsNoSkippedDeadLetterUntilTheConsumerTimeout(t *testing.T) {
+	options := limitedTo(2)
+	options.Environ = []string{"FORWARD_CONCURRENCY=1"}
+
+	world.Run(t, options, func(t *testing.T, w *world.World) {
+		w.Declare(world.DeadLetterQueue, nil)
+		all := fillDeadLetterQueue(w, 200)
+		w.Handle(world.Always(world.Reply{Delay: 20 * time.Second}))
+		startSettled(w, "first")
+
+		result := w.Command("redrive", world.Queue, "--id", strings.Join(all[1:], ","))
+
+		w.Want("the exit code", result.Code, 1)
+		must.Contain(t, result.Stderr, "nothing is lost", "max-length 2")
+		w.Want("it ended before the consumer timeout", w.Elapsed() < 30*time.Minute, true)
+
+		time.Sleep(time.Hour)
+		left := idsInQueue(w, world.DeadLetterQueue)
+		w.Want("the skipped one is left", slices.Contains(left, all[0]), true)
+		w.Want("processed or left", len(w.Requests())+len(left), len(all))
+	})
+}

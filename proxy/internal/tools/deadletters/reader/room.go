@@ -1,0 +1,117 @@
+package reader
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/rabbit/policy"
+	"rabbitonce/proxy/republish"
+)
+
+// A queue with a length limit confirms a message even when it is full, and drops its oldest for it. So a pass counts such
+// a queue before each message that it puts back, and waits while the queue has no room.
+
+const (
+	roomPollInterval = 100 * time.Millisecond
+	// maxRoomWait is how long one dead letter waits for room.
+	maxRoomWait = time.Minute
+	// maxRoomWaitWhileKeeping bounds the sum of the waits once dead letters stay in their queue. From then on the pass reads
+	// ahead, and may hold dead letters to its end. The broker's acknowledgement timeout runs for both.
+	maxRoomWaitWhileKeeping = maxHeldTime / 2
+	// maxHeadroom is the most places that a pass leaves free for the queue's publishers. A small queue keeps half.
+	maxHeadroom = 1000
+)
+
+// room knows how much a pass may put into a queue that drops its oldest message when it is full.
+type room struct {
+	conn      *broker.Connection
+	queue     string
+	maxLength int64 // or policy.NoLimit
+	maxBytes  int64 // likewise
+
+	largestBody        int64 // of the dead letters that were to be put back
+	waitedWhileKeeping time.Duration
+}
+
+// readRoom returns nil unless the queue is known to drop its oldest message at a length limit.
+func readRoom(ctx context.Context, cfg *config.Config, queue *config.Queue, conn *broker.Connection) *room {
+	limits := policy.ReadSourceLimits(ctx, cfg, queue, conn)
+	if limits.MaxLength == policy.NoLimit && limits.MaxBytes == policy.NoLimit {
+		return nil
+	}
+
+	return &room{conn: conn, queue: queue.Name, maxLength: limits.MaxLength, maxBytes: limits.MaxBytes}
+}
+
+// exceededLimit names the limit that leaves no room for a body of this size behind the ready messages, or returns "".
+func (r *room) exceededLimit(ready, size int64) string {
+	headroom := min(r.maxLength/2, maxHeadroom)
+	if ready >= r.maxLength-headroom {
+		return fmt.Sprint("max-length ", r.maxLength)
+	}
+
+	// AMQP does not count a queue's bytes, so each of its messages is taken to be as large as the largest dead letter.
+	mayPassHalf := ready > 0 && (ready+1)*r.largestBody > r.maxBytes/2
+	if mayPassHalf || size > r.maxBytes {
+		return fmt.Sprint("max-length-bytes ", r.maxBytes)
+	}
+
+	return ""
+}
+
+// waitForRoom handles events until the source queue can take the message of a dead letter without dropping another.
+// It fails if that takes too long.
+func (p *Pass) waitForRoom(ctx context.Context, dead republish.DeadLetter) error {
+	if p.room == nil {
+		return nil
+	}
+
+	if err := p.waitForPublishes(ctx); err != nil { // the count must include them
+		return err
+	}
+
+	size := publishedSize(dead)
+	p.room.largestBody = max(p.room.largestBody, size)
+	deadline := time.Now().Add(maxRoomWait)
+
+	for {
+		ready, _, err := broker.CountQueue(p.room.conn, p.room.queue, broker.AccessWrite)
+		if err != nil {
+			return fmt.Errorf("count the queue %s, which has a length limit: %w", p.room.queue, err)
+		}
+
+		limit := p.room.exceededLimit(int64(ready), size)
+		if limit == "" {
+			return nil
+		}
+
+		if time.Now().After(deadline) || p.room.waitedWhileKeeping >= maxRoomWaitWhileKeeping {
+			return fmt.Errorf("the queue %s drops its oldest message at %s, and has had no room for too long (%d ready). "+
+				"The rest stay dead letters: let the queue run empty (resume it if it is paused), or raise the limit",
+				p.room.queue, limit, ready)
+		}
+
+		if err := p.waitUntil(ctx, time.Now().Add(roomPollInterval)); err != nil {
+			return err
+		}
+		if p.kept > 0 {
+			p.room.waitedWhileKeeping += roomPollInterval
+		}
+	}
+}
+
+// publishedSize returns the size of the body that the source queue would get.
+func publishedSize(dead republish.DeadLetter) int64 {
+	if !republish.IsCompressed(dead.Delivery) {
+		return int64(len(dead.Body))
+	}
+
+	decompressed, err := dead.Decompressed()
+	if err != nil { // nothing will be published
+		return 0
+	}
+	return int64(len(decompressed.Body))
+}
