@@ -61,9 +61,10 @@ func (f *dangerFinder) checkSourceLimits() {
 	}
 
 	for _, limit := range f.queue.dropHeadLimits() {
-		const effect = "when the queue is full, the broker deletes its oldest message"
-		const retryCaution = ". A returning retry can push out a newer message"
-		f.warn(limit, effect+effectSuffix+retryCaution+overflowCaution, remedyPrefix+f.adviseRemoving(limit))
+		const effect = "when the queue is full and a new message or a retry arrives, the broker deletes its oldest message"
+		const refuseInstead = "set overflow to reject-publish, but only if every publisher uses confirms and resends " +
+			"(a dead-letter exchange normally does not). Or "
+		f.warn(limit, effect+effectSuffix, remedyPrefix+refuseInstead+f.adviseRemoving(limit))
 	}
 }
 

@@ -396,7 +396,7 @@ func TestALimitWarnsThatItsLossMayBeIntended(t *testing.T) {
 		says      []string
 	}{
 		"TTL":    {expiringAfter(time.Minute), []string{intended}},
-		"length": {amqp.Table{"x-max-length": int64(1)}, []string{intended, "A returning retry can push out a newer message"}},
+		"length": {amqp.Table{"x-max-length": int64(1)}, []string{"or a retry arrives", "unless a policy sets one: " + intended}},
 	} {
 		runWithLimits(t, name, c.arguments, nil, func(t *testing.T, w *world.World) {
 			must.Contain(t, strings.Join(strings.Fields(w.Command("check").Stdout), " "), c.says...)
