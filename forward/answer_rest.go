@@ -2,6 +2,7 @@ package forward
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"net/http"
 	"time"
@@ -47,9 +48,19 @@ func (p *post) finishSuccess(conn *conn, response *http.Response, body *bodyRead
 
 	if found != nil {
 		p.applyFailText(result, found)
+		return nil
+	}
+
+	restsOnDoneText := response.ContentLength < 0 && is2xx(response.StatusCode) && result.Outcome == Done
+	if err != nil && restsOnDoneText && p.request.Diagnose {
+		result.Err = unfinishedError{error: errors.New("the answer had not ended when reading stopped"), hint: earlyDoneTextHint}
 	}
 	return nil
 }
+
+const earlyDoneTextHint = "once FORWARD_DONE_TEXT is found in a long answer, rabbitonce hangs up after two seconds, " +
+	"which can abort the handler. Look in the service whether the work was saved. " +
+	"The text must be printed after the work is saved and within the first 64 KiB"
 
 // unfinishedError is why a success does not count: its exchange has not ended.
 type unfinishedError struct {
@@ -68,7 +79,7 @@ func (p *post) unfinishedAnswer(err error) error {
 		"look in its log for an exception, or for a request that outlasts FORWARD_TIMEOUT"
 
 	if allowsDoneText := !p.client.config.Batches() && !p.client.config.LongWork(); allowsDoneText {
-		hint += ". If a text in the first 64 KiB shows that the work is committed, set FORWARD_DONE_TEXT to that text"
+		hint += ". If a text is printed after the work is saved and within the first 64 KiB, set FORWARD_DONE_TEXT to that text"
 	}
 	return unfinishedError{error: err, hint: hint}
 }

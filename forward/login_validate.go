@@ -52,7 +52,7 @@ func (c *Config) checkLoginPage() error {
 
 	remedy := "limit FORWARD_STATUS_DONE to statuses such as 201 or 204"
 	if !c.Batches() && !c.LongWork() {
-		remedy += ", or set FORWARD_DONE_TEXT to a text that only a success has"
+		remedy += ", or set FORWARD_DONE_TEXT to a text that only a success has, printed after the work is saved and within the first 64 KiB"
 	}
 	return errors.New(loginVariable + " is set, and 200 or a redirect counts as success, so a login page could confirm lost work: " + remedy)
 }

@@ -96,6 +96,11 @@ func sendDryRequest(
 		verdict = subject.ok("the dry request was answered %d: a message would succeed", result.Status)
 	}
 
+	if advice := hint.Unfinished(result.Err); advice != "" && result.Outcome == forward.Done {
+		message := fmt.Sprintf("the dry request was answered %d: a message would succeed, but the answer had not ended", result.Status)
+		verdict = subject.warn(message, advice)
+	}
+
 	// The dry request has no URL for reports, so a service that runs jobs is right to turn it down.
 	if queue.Forward.LongWork() && result.Status == http.StatusServiceUnavailable {
 		verdict = subject.info("the dry request was answered 503, as a service with long work should: " +
@@ -195,13 +200,13 @@ func judgeSuccess(subject findingSubject, message string, body []byte) finding {
 	case sourceCode.Match(body):
 		return subject.warn(message+", but the response looks like source code", "make the web server run the script")
 	case xmlFault.Match(body):
-		return subject.warn(message+", but the response is a fault", "set FORWARD_DONE_TEXT to a text that only a success has")
+		return subject.warn(message+", but the response is a fault", "set "+hint.AnyDoneText)
 	case len(errorPhrase) > 0:
 		return subject.warn(message+", but the response looks like an error page",
 			"unless the service can answer 500 for errors, set FORWARD_FAIL_TEXT to: "+string(errorPhrase))
 	case webPage.Match(body):
 		return subject.warn(message+", but the response is a web page",
-			"if the service did the work, set FORWARD_DONE_TEXT to a text that only a success has. "+
+			"if the service did the work, set "+hint.AnyDoneText+". "+
 				"Otherwise check that FORWARD_URL names no login or default page, and whether FORWARD_BODY must make a form")
 	case bytes.HasPrefix(body, byteOrderMark):
 		return subject.warn(message+", but the response starts with a byte order mark", byteOrderMarkRemedy)

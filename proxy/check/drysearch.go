@@ -144,7 +144,7 @@ func (d drySearch) judgeFoundWork(ctx context.Context, terms search.Terms, lag t
 
 func (d drySearch) missingWork() finding {
 	return d.subject.fail("the dry request counts as a success, but the search does not find its work",
-		"look in the service. If the work is missing, messages would be lost: set FORWARD_DONE_TEXT to a text that only a success has. "+
+		"look in the service. If the work is missing, messages would be lost: set "+hint.AnyDoneText+". "+
 			"If it is there, let FORWARD_LOOKUP_URL list every state except those that mean failure, "+
 			"and search and show the field that holds FORWARD_LOOKUP_TEXT. "+
 			"If the search finds it later, "+indexRemedy)

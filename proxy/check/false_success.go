@@ -18,6 +18,7 @@ func countsAsSuccess(client *forward.Client, cfg *forward.Config, status int) bo
 
 const require204FromHandler = "any 200 counts as success, even a login or error page: " +
 	"set FORWARD_STATUS_DONE to the service's status for success, and FORWARD_DONE_TEXT if that is 200. " +
+	"That text must be printed after the work is saved and within the first 64 KiB. " +
 	"Or let the handler answer 204 after its commit, and then set FORWARD_STATUS_DONE=204"
 
 const require201FromHandler = "any 200 counts as success and becomes the reply, even a login or error page: " +

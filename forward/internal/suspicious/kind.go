@@ -20,6 +20,7 @@ const (
 )
 
 const remedyProof = "set FORWARD_DONE_TEXT to a text that only a success has, " +
+	"printed after the work is saved and within the first 64 KiB, " +
 	"or let the handler answer 204 after its commit, and then set FORWARD_STATUS_DONE=204"
 
 var texts = [kindCount]struct{ name, what, remedy string }{

@@ -26,8 +26,16 @@ func Unlisted(status int) string {
 	return remedy + "In a handler of your own, answer a status of FORWARD_STATUS_DONE after the commit, and send no output before it"
 }
 
+// doneTextPlace follows each advice to choose a text of the body. An earlier text confirms work that may never be saved,
+// and a later one is not found.
+const doneTextPlace = "printed after the work is saved and within the first 64 KiB"
+
+// AnyDoneText proposes a FORWARD_DONE_TEXT from the body. It completes "set ...".
+const AnyDoneText = "FORWARD_DONE_TEXT to a text that only a success has, " + doneTextPlace
+
 // NoDoneText is the remedy for answers that lack FORWARD_DONE_TEXT, as sentences without the last period.
-const NoDoneText = "If the service did the work, set FORWARD_DONE_TEXT to a text that every success has. " +
+const NoDoneText = "If the service did the work, set FORWARD_DONE_TEXT to a text that every success has, " + doneTextPlace + ". " +
+	"If the handler prints more before it saves, make it print less. " +
 	"If a fixed token or cookie has expired, renew it in FORWARD_HEADERS, and set FORWARD_HEALTH_PATH to a page that needs it. " +
 	"Otherwise the answer shows why the service refused the message"
 
@@ -45,7 +53,7 @@ func (s Setup) SuccessSettings(result forward.Result) string {
 // DoneText proposes a FORWARD_DONE_TEXT for this answer. It completes "set ...".
 func (s Setup) DoneText(result forward.Result) string {
 	if result.Status/100 != 3 {
-		return "FORWARD_DONE_TEXT to a text that only a success has"
+		return AnyDoneText
 	}
 
 	text := textBeforeItem(cmp.Or(result.FullLocation, result.Location))

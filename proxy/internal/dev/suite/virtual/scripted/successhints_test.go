@@ -23,7 +23,7 @@ func TestPageAndLogNameTheSettingForAnApplicationsAnswer(t *testing.T) {
 		"an unlisted 201":     {"FORWARD_STATUS_DONE=204", world.Reply{Status: 201}, "set FORWARD_STATUS_DONE=201"},
 		"a refusal with 200":  {"FORWARD_STATUS_DONE=302 FORWARD_DONE_TEXT=/ticket/", world.Reply{Status: 200}, "FORWARD_STATUS_REJECT=200"},
 		"a form's redirect":   {"", redirect("/ticket/15"), "FORWARD_STATUS_DONE=302 and FORWARD_DONE_TEXT=/ticket/"},
-		"a missing text":      {"FORWARD_DONE_TEXT=Thanks", signInPage, "a text that every success has"},
+		"a missing text":      {"FORWARD_DONE_TEXT=Thanks", signInPage, "every success has, printed after the work is saved and within the first 64 KiB"},
 		"any redirect counts": {"FORWARD_STATUS_DONE=302", redirect("/"), "set FORWARD_DONE_TEXT"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -49,4 +49,26 @@ func TestOneAnswerWithoutTheDoneTextReachesThePage(t *testing.T) {
 
 		r.WantAdmin("GET /queues/orders/messages", http.StatusOK, "your service answered 200 without FORWARD_DONE_TEXT")
 	})
+}
+
+func TestCheckWarnsIfItHangsUpAfterTheDoneText(t *testing.T) {
+	const header = "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n"
+	page := header + "importing" + strings.Repeat(".", 100<<10)
+
+	for name, c := range map[string]struct {
+		reply world.Reply
+		warns bool
+	}{
+		"the answer goes on": {world.Reply{Begin: page, Hang: true}, true},
+		"the answer ends":    {world.Reply{Raw: page}, false},
+	} {
+		world.RunCase(t, name, world.Options{Environ: []string{"FORWARD_DONE_TEXT=importing"}}, func(_ *testing.T, w *world.World) {
+			w.Handle(world.Always(c.reply))
+
+			said := strings.Join(strings.Fields(w.Command("check", "--dry-request", "{}").Stdout), " ")
+
+			w.WantText("the output", said, "a message would succeed")
+			w.Want("it warns", strings.Contains(said, "had not ended"), c.warns)
+		})
+	}
 }
