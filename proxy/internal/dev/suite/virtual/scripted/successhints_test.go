@@ -23,7 +23,7 @@ func TestPageAndLogNameTheSettingForAnApplicationsAnswer(t *testing.T) {
 		"an unlisted 201":     {"FORWARD_STATUS_DONE=204", world.Reply{Status: 201}, "set FORWARD_STATUS_DONE=201"},
 		"a refusal with 200":  {"FORWARD_STATUS_DONE=302 FORWARD_DONE_TEXT=/ticket/", world.Reply{Status: 200}, "FORWARD_STATUS_REJECT=200"},
 		"a form's redirect":   {"", redirect("/ticket/15"), "FORWARD_STATUS_DONE=302 and FORWARD_DONE_TEXT=/ticket/"},
-		"a missing text":      {"FORWARD_DONE_TEXT=Thanks", signInPage, "every success has, printed after the work is saved and within the first 64 KiB"},
+		"a missing text":      {"FORWARD_DONE_TEXT=Thanks", signInPage, "after the work is saved and within the first 64 KiB"},
 		"any redirect counts": {"FORWARD_STATUS_DONE=302", redirect("/"), "set FORWARD_DONE_TEXT"},
 	} {
 		t.Run(name, func(t *testing.T) {
