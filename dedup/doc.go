@@ -10,18 +10,23 @@
 //	}
 //	defer store.Close()
 //
-// A URL in a variable needs a conversion to [secure.Secret], of package dedup/secure, which keeps it out of logs.
+// RedisURL is a [secure.Secret], which keeps it out of logs. If your URL is in a string, write secure.Secret(url), and
+// import dedup/secure.
 //
 // Claim the ID, do the work, and record how it ended. Package dedup/id makes the key, with [id.Key]:
 //
 //	// once calls work unless the ID is claimed or finished. It reports whether the message is done, and may be acked.
 //	func once(ctx context.Context, store *dedup.Store, messageID string, work func(context.Context) error) (bool, error) {
+//		if id.IsMissing(messageID) { // all such messages would be duplicates of the first
+//			return false, errors.New("the message has no ID")
+//		}
+//
 //		request := dedup.ClaimRequest{
 //			Key:       id.Key("shop", "orders", id.ID{Value: messageID}),
 //			Token:     dedup.NewToken(),
 //			Lease:     time.Minute,
 //			Deadline:  time.Minute,    // by then the work has certainly ended
-//			Retention: 48 * time.Hour, // so long are duplicates recognized
+//			Retention: 48 * time.Hour, // how long duplicates are recognized
 //		}
 //
 //		claim, err := store.Claim(ctx, request)
@@ -45,6 +50,8 @@
 //		return err == nil, err
 //	}
 //
+// Succeed stores the status only to show it later. The fingerprint may stay zero, unless you want [Conflict] reported.
+//
 // # Verdicts
 //
 // [Store.Claim] answers with one of these:
@@ -64,7 +71,7 @@
 //     If that fails, the work is repeated after the claim has run out.
 //   - It failed, or was put off: call [Store.Wait] with [WaitFailed] or [WaitDeferred], and the delay until the retry.
 //   - It may have been done, as after a timeout: call [Store.Wait] with [WaitUnknown]. The retry then also waits for
-//     the deadline. The example takes every error for this case, which is the safest.
+//     the deadline. The example treats every error as this case, which is the safest.
 //   - It never began: call [Store.Release].
 //   - It can never succeed: call [Store.Bury].
 //
@@ -80,13 +87,14 @@
 //
 // # Guarantees
 //
-//   - While a [Lease] has time left, no other claim on its record is granted, unless a report on a [Job] has ended the claim.
+//   - While a [Lease] has time left, no other claim on its record is granted. The exception is work that runs in the
+//     background as a [Job], whose claim any process can end by reporting its result.
 //   - After Succeed returned nil, no claim on the ID is granted until the record expires.
 //   - Every operation is one atomic step on one key, timed by the store's clock.
 //   - Concurrent operations on one key run in any order. Sequential operations keep their order, except that an
 //     operation which returned an error may still take effect later.
 //
-// The guarantees require a store that loses no acknowledged write and whose clock does not jump forward by more than
-// the leases have to spare. A failover can lose writes; Config.WaitReplicas or a synchronous standby protects
-// successes against that.
+// The guarantees require a store that loses no acknowledged write. A failover can lose writes; Config.WaitReplicas or a
+// synchronous standby protects successes against that. If the store's clock jumps forward past the end of a lease, that
+// claim can be granted to another process while its work still runs.
 package dedup

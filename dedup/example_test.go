@@ -14,12 +14,16 @@ import (
 
 // once calls work unless the ID is claimed or finished. It reports whether the message is done, and may be acked.
 func once(ctx context.Context, store *dedup.Store, messageID string, work func(context.Context) error) (bool, error) {
+	if id.IsMissing(messageID) { // all such messages would be duplicates of the first
+		return false, errors.New("the message has no ID")
+	}
+
 	request := dedup.ClaimRequest{
 		Key:       id.Key("shop", "orders", id.ID{Value: messageID}),
 		Token:     dedup.NewToken(),
 		Lease:     time.Minute,
 		Deadline:  time.Minute,    // by then the work has certainly ended
-		Retention: 48 * time.Hour, // so long are duplicates recognized
+		Retention: 48 * time.Hour, // how long duplicates are recognized
 	}
 
 	claim, err := store.Claim(ctx, request)

@@ -29,12 +29,13 @@
 //
 //	fmt.Println(result.Status, result.Outcome, result.Outcome == forward.Done)
 //
-// Those four fields of [Config] are required: the defaults in its tags apply only to the program's settings. Without
-// StatusDone, every 2xx is a success, even the 200 of a login page or of a script that has crashed.
+// URL, Timeout, Concurrency and OnUnknown are required. The defaults in the tags of [Config] apply only when the rabbitonce
+// command reads its environment. Without StatusDone, every 2xx is a success, even the 200 of a login page or of a script that has
+// crashed.
 //
 // # Outcomes
 //
-// [Client.Post] returns no error, but a [Result] with one of these outcomes:
+// [Client.Post] returns no error, but a [Result]. Judge it by its Outcome, because Err is nil for many a failure:
 //
 //   - [Done]: the service has done the work.
 //   - [Defer]: it asks for the message later, as with 429 or 503. Result.RetryAfter has the delay, if it named one.
@@ -45,13 +46,18 @@
 //     message again, set Request.OutcomeUnknown.
 //   - [Accepted]: the service has started a job, and will report to Request.ReportURL.
 //
-// The service can also name the outcome in the header Delivery-Action, which takes precedence over the status.
+// The service can also name the outcome in a header, such as Delivery-Action: done. That takes precedence over the status,
+// and over StatusDone.
 // docs/5-reference/http.md lists all statuses and headers.
 //
 // # What the caller does
 //
 // Post sends at once, and only once. Retries are up to the caller, and so is keeping to Config.Rate, Config.Concurrency,
 // Config.OnUnknown and Config.UnknownMax.
+//
+// With a claim of package dedup, set Request.Attempt to claim.Record.Attempts, Request.OutcomeUnknown to
+// claim.Record.EverUnknown, and Request.Lease to claim.Lease. Then end the claim by the outcome: with Succeed after Done,
+// Release after Unreachable, Bury after Reject, and Wait after Defer, Fail or Unknown.
 //
 // # Guarantees
 //
@@ -62,8 +68,8 @@
 // refuses plain HTTP or speaks another protocol. Every other request without a complete answer is Unknown, because the
 // service may have done the work.
 //
-// A success counts when the exchange has ended. Post reads a long one to its end, and finishes the upload after an early
-// one, because hanging up would abort the handler.
+// Hanging up would abort the service's handler. So Post reads a successful answer to its end, even a long one. If that
+// answer comes before the request's body is sent, Post finishes sending it.
 //
 // Errors never contain secrets.
 //

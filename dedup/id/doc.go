@@ -18,12 +18,12 @@
 //	fmt.Println(id.Key("shop", "orders", found)) // shop:orders%from=json%3A/order:A-17
 //
 // A + joins several places into one source, as in routing-key+json:/order. If you have the ID already, pass
-// ID{Value: "A-17"} to [Key].
+// ID{Value: "A-17"} to [Key]. Key takes any value, so refuse first those for which [IsMissing] is true.
 //
 // # Contract
 //
-//   - A blank value is no ID, and neither is a placeholder such as "undefined". It would make duplicates of different
-//     messages.
+//   - Identify takes neither a blank value for an ID, nor a placeholder such as "undefined". Either would make duplicates
+//     of different messages.
 //   - IDs are compared byte by byte, and IDs from different sources never match. The key names every source but the
 //     first, so a new first source changes the keys.
 //   - Keys, fingerprints and kinds end up in stored records, so every version derives them in the same way. A change
