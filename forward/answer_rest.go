@@ -107,4 +107,4 @@ func (b *bodyReader) Read(p []byte) (n int, err error) {
 }
 
 // ended reports whether the whole body has been read.
-func (b *bodyReader) ended() bool { return b.err == io.EOF }
+func (b *bodyReader) ended() bool { return b.err == io.EOF } //nolint:errorlint // a wrapped EOF is a body that broke off

@@ -67,7 +67,7 @@ func (p *post) awaitUpload(conn *conn, writeDone <-chan error) error {
 	}
 
 	conn.interruptWrites()
-	<-writeDone
+	<-writeDone //nolint:errcheck // it only reports the interruption
 	return errUploadStalled
 }
 

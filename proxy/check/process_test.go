@@ -39,7 +39,7 @@ func answerSlowlyForOneQueue(conn net.Conn) {
 	if strings.Contains(request.URL.Path, "/slow/") {
 		time.Sleep(2500 * time.Millisecond)
 	}
-	fmt.Fprint(conn, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}") //nolint:errcheck // the caller may have given up
+	fmt.Fprint(conn, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}")
 }
 
 func TestASlowAnswerOfTheProcessLeavesOutOnlyItsQueue(t *testing.T) {

@@ -78,7 +78,7 @@ func charsetOf(contentType string, body []byte) encoding.Encoding {
 
 // declaredCharset returns the character set that a Content-Type names, or nil if that is UTF-8 or unknown.
 func declaredCharset(contentType string) encoding.Encoding {
-	_, parameters, _ := mime.ParseMediaType(contentType) // nil if malformed
+	_, parameters, _ := mime.ParseMediaType(contentType) //nolint:errcheck // a malformed type has no parameters
 	declared, err := htmlindex.Get(parameters["charset"])
 	if err != nil || declared == unicode.UTF8 {
 		return nil
