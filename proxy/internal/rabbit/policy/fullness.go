@@ -20,8 +20,8 @@ type contents struct {
 	bodySize atomic.Int64 // typical of the latest deliveries; AMQP does not report a queue's bytes
 }
 
-// LearnWaiting takes a count of the messages that are ready in the source queue, or may return to it from this replica.
-func (g *Guard) LearnWaiting(messages int64) { g.contents.waiting.Store(messages) }
+// LearnReady takes a count of the messages that are ready in the source queue, or may return to it from this replica.
+func (g *Guard) LearnReady(messages int) { g.contents.waiting.Store(int64(messages)) }
 
 // LearnBodySize takes the size of a delivery from the source queue. Only one goroutine at a time may call it.
 func (g *Guard) LearnBodySize(size int) {
@@ -43,9 +43,9 @@ func (g *Guard) CanFillUp() bool {
 	return limits.fullAtLength != NoLimit || limits.fullAtBytes != NoLimit
 }
 
-// IsNearlyFull reports whether the source queue, as of the latest LearnWaiting, is close to dropping or refusing a
+// IsNearLimit reports whether the source queue, as of the latest LearnReady, is close to dropping or refusing a
 // message. Its bytes are an estimate, and get a wider margin.
-func (g *Guard) IsNearlyFull() bool {
+func (g *Guard) IsNearLimit() bool {
 	limits := &g.Verdict().Source
 	messages := g.contents.waiting.Load()
 	fitting := g.messagesWithinByteLimit()
@@ -55,7 +55,18 @@ func (g *Guard) IsNearlyFull() bool {
 	return nearLength || nearBytes
 }
 
-// Room returns about how many more messages the source queue takes, as of the latest LearnWaiting.
+// IsNearlyFull reports whether the source queue, as of the latest LearnReady, may lack room for a prefetch of bodies of
+// this size. Other programs can reach it through a released type. The product asks IsNearLimit.
+func (g *Guard) IsNearlyFull(bodySize int) bool {
+	limits := &g.Verdict().Source
+	messages := g.contents.waiting.Load() + int64(g.queue.Prefetch)
+
+	nearLength := messages >= limits.fullAtLength-limits.fullAtLength/10
+	nearBytes := messages*int64(bodySize) >= limits.fullAtBytes/2
+	return nearLength || nearBytes
+}
+
+// Room returns about how many more messages the source queue takes, as of the latest LearnReady.
 func (g *Guard) Room() int64 {
 	capacity := min(g.Verdict().Source.fullAtLength, g.messagesWithinByteLimit())
 	return capacity - g.contents.waiting.Load()

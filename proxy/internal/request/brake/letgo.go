@@ -31,8 +31,8 @@ const (
 type Queue interface {
 	// MessageTTL returns the queue's TTL, or policy.Never.
 	MessageTTL() time.Duration
-	// IsNearlyFull reports whether the queue is near that limit.
-	IsNearlyFull() bool
+	// IsNearLimit reports whether the queue is near that limit.
+	IsNearLimit() bool
 }
 
 // drops is what the brake knows of the ways in which its queue loses messages.
@@ -161,7 +161,7 @@ func (b *Brake) dueDropLocked() Drop {
 		return NoDrop
 	}
 
-	if b.drops.queue.IsNearlyFull() {
+	if b.drops.queue.IsNearLimit() {
 		return ByLength
 	}
 

@@ -81,12 +81,12 @@ func (w *dropWatch) check(ctx context.Context) brake.Check {
 	canDrop := guard.CanFillUp() || q.Loop.Limiter.Holds.Lifetime() != policy.Never
 	isIdle := w.counted && !found.HasDeliveries && q.Loop.Limiter.Brake() == nil
 	if !canDrop || isIdle {
-		guard.LearnWaiting(0)
+		guard.LearnReady(0)
 		return found
 	}
 
 	growth := w.count(ctx)
-	guard.LearnWaiting(int64(w.ready) + held)
+	guard.LearnReady(w.ready + int(held))
 	w.relieved = w.isRelieved(growth)
 
 	found.Relieved = w.relieved

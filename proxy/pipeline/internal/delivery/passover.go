@@ -21,7 +21,7 @@ func (a *Attempt) MayBePassedOver() bool {
 
 	keepsPosition := d.Cfg.Ordering.Enabled() || d.Cfg.Forward.Batches() || m.Job.InWorkQueue || m.Job.Following
 	keepsExpiry := m.IsExpiringCall() || m.CopyCouldExpire()
-	return !keepsPosition && !keepsExpiry && !d.Guard.IsNearlyFull() && requiresID(d.Cfg)
+	return !keepsPosition && !keepsExpiry && !d.Guard.IsNearLimit() && requiresID(d.Cfg)
 }
 
 // MarkEntered implements [brake.Delivery].
