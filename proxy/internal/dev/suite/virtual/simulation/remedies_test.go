@@ -14,6 +14,9 @@ import (
 	"rabbitonce/proxy/internal/rabbit/policy"
 )
 
+// unlessIntended begins the remedy for a TTL or a length limit. The teams of these tests intend no loss.
+const unlessIntended = "if this loss is intended, nothing needs to change. Otherwise "
+
 // remedySteps do what a remedy says. parts are the submatches of the pattern.
 var remedySteps = []struct {
 	pattern string
@@ -73,6 +76,11 @@ var remedySteps = []struct {
 	}},
 }
 
+// needsConfirms reports whether a remedy is only for publishers that use confirms, which those of these tests do not.
+func needsConfirms(remedy string) bool {
+	return strings.Contains(remedy, "only if every publisher uses confirms")
+}
+
 func quotedIn(text string) (all []string) {
 	for _, match := range regexp.MustCompile(`"(.*?)"`).FindAllStringSubmatch(text, -1) {
 		all = append(all, match[1])
@@ -95,7 +103,8 @@ func (team *team) followRemedies(takeLast bool) (hadChoice bool) {
 		}
 
 		team.warning = warnings[0]
-		alternatives := strings.Split(fmt.Sprint(team.warning.Fields["hint"]), ". Or ")
+		hint := strings.TrimPrefix(fmt.Sprint(team.warning.Fields["hint"]), unlessIntended)
+		alternatives := slices.DeleteFunc(strings.Split(hint, ". Or "), needsConfirms)
 		hadChoice = hadChoice || len(alternatives) > 1
 		remedy := alternatives[0]
 		if takeLast {
