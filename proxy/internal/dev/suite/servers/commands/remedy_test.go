@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/internal/dev/kit/fixture"
+	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
@@ -178,7 +179,6 @@ func TestCheckLeadsToAWorkingSetup(t *testing.T) {
 		}},
 		{[]string{"broker", "grant them"}, nil}, // by the line about permissions
 		{[]string{"queue " + d.Queue, "RABBITMQ_DECLARE=true"}, func(string) { settings["RABBITMQ_DECLARE"] = "true" }},
-		{[]string{"queue " + d.Queue, "configure ^" + d.Queue + "$"}, nil},
 	}
 	for _, s := range steps {
 		code, output := d.Check(settings)
@@ -205,7 +205,7 @@ func TestCheckLeadsToAWorkingSetup(t *testing.T) {
 	r.WaitOutcomes(map[string]float64{"done": 1, "dead_letter": 1})
 	answerAll(d, http.StatusOK)
 	_, output := d.Check(settings)
-	d.Ctl(fixture.Arguments(t, fixture.LineWith(output, []string{"info  dead letters " + d.Queue + ".dead", "`rabbitonce redrive`", "To allow that too"}), "rabbitmqctl")...)
+	must.Omit(t, output, "To allow that too") // the one grant has covered the commands
 	output = inspect(d, settings.With(r.AdminEnv()), 0)
 	id := strings.Fields(fixture.LineWith(output, []string{"two", "never", "rejected (status 422)"}))[0]
 	output = d.RunCommand(settings, "inspect", d.Queue, id).Text() // the record may be deleted by now
