@@ -53,13 +53,13 @@ func everyKeyExpires(server *redisServer) error {
 	defer client.Close()
 
 	keys := client.Scan(ctx, 0, "", 1000).Iterator()
-	for keys.Next(ctx) {
-		left, err := client.TTL(ctx, keys.Val()).Result()
+	for key := range keys.Vals(ctx) {
+		left, err := client.TTL(ctx, key).Result()
 		if err != nil {
 			return err
 		}
 		if left == -1 { // go-redis passes Redis's "no expiry" on as it is
-			return fmt.Errorf("key %q has no expiry", keys.Val())
+			return fmt.Errorf("key %q has no expiry", key)
 		}
 	}
 	return keys.Err()

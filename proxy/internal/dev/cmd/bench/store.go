@@ -59,8 +59,8 @@ func (s *store) forget(ctx context.Context, prefix string) error {
 		waiting = 0
 		return err
 	}
-	for keys.Next(ctx) {
-		batch.Unlink(ctx, keys.Val())
+	for key := range keys.Vals(ctx) {
+		batch.Unlink(ctx, key)
 		if waiting++; waiting == storeBatch {
 			if err := flush(); err != nil {
 				return fmt.Errorf("forget records: %w", err)

@@ -118,8 +118,8 @@ func findKeys(ctx context.Context, url, pattern string) (keys []string, err erro
 
 	err = withRedis(url, func(client *redis.Client) error {
 		found := client.Scan(ctx, 0, pattern, pageSize).Iterator()
-		for found.Next(ctx) {
-			keys = append(keys, found.Val())
+		for key := range found.Vals(ctx) {
+			keys = append(keys, key)
 		}
 		return found.Err()
 	})

@@ -204,7 +204,10 @@ func (sd *side) startPlainConsumers(settings *config.Queue) (stop func()) {
 	dial := func(_, address string) (net.Conn, error) { return sd.Net.Dial(ctx, "plain", address) }
 
 	// Without keep-alive, net/http repeats no request by itself.
-	transport := &http.Transport{Dial: dial, DisableKeepAlives: true}
+	transport := &http.Transport{
+		DialContext:       func(_ context.Context, network, address string) (net.Conn, error) { return dial(network, address) },
+		DisableKeepAlives: true,
+	}
 
 	var running sync.WaitGroup
 	for range sd.replicas {
