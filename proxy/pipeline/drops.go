@@ -51,9 +51,10 @@ func (w *wiring) peerTakesOver() bool {
 	return known && others.Healthy > 0
 }
 
-// dropFeature runs a drops.Watch as a feature.
+// dropFeature shows a drops.Watch in the status.
 type dropFeature struct{ watch *drops.Watch }
 
-func (f dropFeature) Run(_, drainCtx context.Context) { f.watch.Run(drainCtx) }
+// Run returns at once. Queue.Run starts the watch, so that an idle queue needs no goroutine for it.
+func (f dropFeature) Run(_, _ context.Context) {}
 
 func (f dropFeature) AddStatus(s *status.Queue) { s.Drops = f.watch.Report() }

@@ -94,6 +94,9 @@ func (q *Queue) Run(abortCtx, drainCtx context.Context) {
 		defer awaitEnd()
 	}
 
+	awaitDropWatch := q.source.Drops.Start(drainCtx)
+	defer awaitDropWatch()
+
 	// On return, the features finish first, then the limiter stops, and then the handlers finish.
 	var runningFeatures sync.WaitGroup
 	defer q.source.Handlers.Wait()

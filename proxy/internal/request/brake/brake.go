@@ -38,13 +38,13 @@ func (l Level) String() string { return [...]string{"nothing", "retries", "all"}
 // Brake is the brake of one queue in one replica. It is safe for concurrent use.
 type Brake struct {
 	after   int // FORWARD_BRAKE_AFTER; 0 never brakes
-	cameOn  chan struct{}
 	onLetGo func()
 
 	mu        sync.Mutex
 	proven    bool // a message has succeeded since the process started
 	turnTaken bool // a retry has the turn
 	drops     drops
+	whileOn   func(since time.Time) // may be nil
 	streak
 }
 
@@ -69,7 +69,7 @@ type streak struct {
 
 // New returns a brake that comes on after this many failures in a row, or never for 0.
 func New(after int) *Brake {
-	return &Brake{after: after, cameOn: make(chan struct{}, 1), onLetGo: func() {}}
+	return &Brake{after: after, onLetGo: func() {}}
 }
 
 // State is a snapshot of a Brake.
@@ -299,9 +299,8 @@ func (b *Brake) turnOnLocked() {
 	b.retryPause.begin()
 
 	b.standstill = standstill{backlogSince: b.since}
-	select {
-	case b.cameOn <- struct{}{}:
-	default: // an earlier signal has not been taken yet
+	if b.whileOn != nil {
+		b.whileOn(b.since)
 	}
 }
 

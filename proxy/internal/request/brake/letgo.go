@@ -89,9 +89,17 @@ func (b *Brake) ForgetExpiration() {
 	b.drops.expirationUntil = time.Time{}
 }
 
-// CameOn returns a channel that receives when the brake has come on. The receiver should then call [Brake.NoteCheck] at
-// once, and after each CheckInterval until the brake is off.
-func (b *Brake) CameOn() <-chan struct{} { return b.cameOn }
+// WhileOn sets a function that is called with the time at which the brake has come on: now if it is on, and whenever it
+// comes on again. f must neither block nor call the brake, but should start the calls of [Brake.NoteCheck]. It may be nil.
+func (b *Brake) WhileOn(f func(since time.Time)) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	b.whileOn = f
+	if f != nil && b.level != Off {
+		f(b.since)
+	}
+}
 
 // OnLetGo sets a function that is called after each check at which the brake lets go. Call it before any other method.
 func (b *Brake) OnLetGo(f func()) { b.onLetGo = f }

@@ -70,11 +70,11 @@ type stop struct {
 // NewWatch returns a watch that knows nothing yet.
 func NewWatch(opts Options) *Watch { return &Watch{opts: opts} }
 
-// Run follows the queue's stops until ctx ends.
-func (w *Watch) Run(ctx context.Context) {
+// Start follows the queue's stops until ctx ends, without a goroutine of its own. awaitEnd waits for that end.
+func (w *Watch) Start(ctx context.Context) (awaitEnd func()) {
 	var running sync.WaitGroup
 	backoff.Every(ctx, checkInterval, &running, w.check)
-	running.Wait()
+	return running.Wait
 }
 
 // Report returns the queue's limits, and the latest finding.

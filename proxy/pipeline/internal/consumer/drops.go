@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"rabbitonce/proxy/backoff"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/rabbit/policy"
 	"rabbitonce/proxy/internal/request/brake"
@@ -46,27 +47,31 @@ type dropWatch struct {
 	relieved bool // as of the latest check
 }
 
-// watchDrops returns when ctx ends. It sleeps while the brake is off.
+// watchDrops starts a dropWatch whenever the brake is on, until ctx ends. A queue without a brake needs no goroutine.
 func (q *Source) watchDrops(ctx context.Context, s *Session) {
 	holds := q.Loop.Limiter.Holds
 
-	for {
-		watch := dropWatch{source: q, session: s}
-		for holds.Level() != brake.Off {
-			holds.NoteCheck(watch.check(ctx))
+	s.Add(1) // so that the session still waits whenever a watch starts
+	holds.WhileOn(func(since time.Time) {
+		watch := &dropWatch{source: q, session: s}
+		s.Go(func() { watch.run(ctx, since) })
+	})
 
-			select {
-			case <-ctx.Done():
-				return
-			case <-holds.CameOn(): // anew, after a success
-			case <-time.After(brake.CheckInterval):
-			}
-		}
+	context.AfterFunc(ctx, func() {
+		holds.WhileOn(nil)
+		s.Done()
+	})
+}
 
-		select {
-		case <-ctx.Done():
+// run returns when ctx ends, or when the brake that came on at since is released.
+func (w *dropWatch) run(ctx context.Context, since time.Time) {
+	holds := w.source.Loop.Limiter.Holds
+
+	for holds.State().Since.Equal(since) {
+		holds.NoteCheck(w.check(ctx))
+
+		if err := backoff.Sleep(ctx, brake.CheckInterval); err != nil {
 			return
-		case <-holds.CameOn():
 		}
 	}
 }
