@@ -60,8 +60,8 @@ func (v Verdict) String() string {
 //
 // Repeating a granted claim verifies that the lease still holds, and returns the same Lease with renewed times.
 //
-// Use a new token if a call that ends the claim has failed. That call may still reach the store, where it would end a
-// later claim with the same token.
+// After an error of Wait, Bury or Release, however, claim with a new token. The failed call may still reach the store,
+// where it would end a later claim with the same token.
 func (s *Store) Claim(ctx context.Context, req ClaimRequest) (Claim, error) {
 	op := operation{
 		kind:        opClaim,

@@ -108,8 +108,8 @@ func (l *Lease) Left() time.Duration {
 	return time.Until(l.end)
 }
 
-// DeadlineLeft is how long the HTTP request may run, counted like Left. Until then there is no takeover, even after a
-// crash.
+// DeadlineLeft is how long the HTTP request may still run. Until then there is no takeover, even after a crash. Like
+// [Lease.Left], it counts from when the claim was sent.
 func (l *Lease) DeadlineLeft() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()

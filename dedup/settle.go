@@ -67,7 +67,8 @@ func (s *Store) Wait(ctx context.Context, lease *Lease, delay time.Duration, cla
 	return s.endClaim(ctx, lease, op)
 }
 
-// Bury marks the ID dead. Call it before publishing the dead letter, and retry with the same deadID (see NewDeadID).
+// Bury marks the ID dead, for a reason such as [ReasonRejected]. If you keep a dead letter, call Bury before you publish
+// that. Retry with the same deadID (see NewDeadID).
 // unknown means that this attempt's outcome is unknown.
 func (s *Store) Bury(ctx context.Context, lease *Lease, reason Reason, deadID string, unknown bool) (Settlement, error) {
 	parsed, ok := parseDeadID(deadID)

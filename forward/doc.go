@@ -1,7 +1,7 @@
 // Package forward sends one message to a service as one POST, over HTTP or FastCGI, and says what the answer means.
 // It needs no broker and no store. To skip duplicates, claim each ID with package dedup first.
 //
-// A [Client] serves one queue. This one lets only 204 count as a success:
+// A [Client] serves one queue. For this one, 204 is the only status that means success:
 //
 //	config := forward.Config{
 //		URL:         serviceURL, // such as http://127.0.0.1:8080/orders
@@ -57,7 +57,10 @@
 //
 // With a claim of package dedup, set Request.Attempt to claim.Record.Attempts, Request.OutcomeUnknown to
 // claim.Record.EverUnknown, and Request.Lease to claim.Lease. Then end the claim by the outcome: with Succeed after Done,
-// Release after Unreachable, Bury after Reject, and Wait after Defer, Fail or Unknown.
+// Release after Unreachable, Bury after Reject, and Wait after Defer, Fail or Unknown. Accepted needs a ReportURL, and
+// cannot occur without one. Release sets no delay, so pause before you claim again.
+//
+// Keep Config.Timeout below the claim's Deadline, so that the request has ended before another claim can be granted.
 //
 // # Guarantees
 //
