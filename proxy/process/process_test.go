@@ -51,9 +51,13 @@ func testMemoryOfAnIdleQueue(t *testing.T) {
 
 	var running sync.WaitGroup
 	defer running.Wait()
+	runCtx, stop := context.WithCancel(t.Context())
+	defer stop()
+	running.Go(func() { p.Run(runCtx) })
+
+	// The process outlives the measurement, because a stopped one would meet any bound.
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	running.Go(func() { p.Run(ctx) })
 
 	each, goroutines := 0, 0
 	err = testkit.Poll(ctx, time.Second, func() (bool, error) { // the work of the start ends gradually
