@@ -52,6 +52,12 @@ func Dial(url string) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("dial broker: %w", err)
 	}
+	return newClient(url, connection)
+}
+
+// newClient takes the connection over, and closes it on an error.
+func newClient(url string, connection *amqp.Connection) (*Client, error) {
+	var err error
 	c := &Client{url: url, connection: connection}
 	if c.confirms, err = connection.Channel(); err == nil {
 		err = c.confirms.Confirm(false)

@@ -20,6 +20,7 @@ import (
 // firstSeed). FAULTS_ORDERING=1, FAULTS_AUTO_DELETE=1 and FAULTS_JOBS=0 change the mix of queues. FAULTS_DELIVERY_LIMIT (none) puts
 // them under a policy, and FAULTS_BATCH (none) sets FORWARD_BATCH where it is allowed. FAULTS_STORE is redis, postgres or mariadb.
 // FAULTS_SEARCH=1 makes the lookup a search. FAULTS_LOGIN=1 adds a login, whose sessions expire and are revoked.
+// FAULTS_TTL_SECONDS (none) gives the queues a TTL, which must outlast a round. FAULTS_ZERO_PRIORITY=1 publishes the priority 0.
 // FAULTS_CLOCK_JUMPS=0 leaves out the jumps of the clock, for which every library is compiled once more.
 // FAULTS_BESIDE (none) is the commit of an earlier release, which one replica then runs.
 // Everything has to settle after each round of FAULTS_ROUND_SECONDS (180).
@@ -33,7 +34,11 @@ func TestFaults(t *testing.T) {
 		ordering: setting(t, "FAULTS_ORDERING", 0) > 0, autoDelete: setting(t, "FAULTS_AUTO_DELETE", 0) > 0, jobs: setting(t, "FAULTS_JOBS", 1) > 0,
 		listings: true, pauses: true, batch: setting(t, "FAULTS_BATCH", 0), deliveryLimit: setting(t, "FAULTS_DELIVERY_LIMIT", 0),
 		search: setting(t, "FAULTS_SEARCH", 0) > 0, login: setting(t, "FAULTS_LOGIN", 0) > 0,
+		ttl: time.Duration(setting(t, "FAULTS_TTL_SECONDS", 0)) * time.Second, zeroPriority: setting(t, "FAULTS_ZERO_PRIORITY", 0) > 0,
 		steadyClock: setting(t, "FAULTS_CLOCK_JUMPS", 1) == 0,
+	}
+	if queues.zeroPriority && queues.ordering {
+		t.Fatal("FAULTS_ZERO_PRIORITY gives all messages one correlation ID, which FAULTS_ORDERING takes for their key: choose one")
 	}
 	if queues.deliveryLimit == 1 {
 		t.Fatal("FAULTS_DELIVERY_LIMIT is 1: the program supports 2 or more")

@@ -23,6 +23,9 @@ type mix struct {
 	search     bool // in place of the lookup, except for long work
 	login      bool // with sessions that expire and are revoked
 
+	ttl          time.Duration // of the messages in each source queue; 0: none
+	zeroPriority bool          // of every message
+
 	steadyClock bool // no replica's clock jumps
 
 	batch         int // FORWARD_BATCH of the queues that allow it
@@ -63,6 +66,9 @@ func (m mix) settings() map[string]string {
 
 func (m mix) declareSource(server *testkit.Broker, client *testkit.Client, queue string) error {
 	arguments := amqp.Table{}
+	if m.ttl > 0 {
+		arguments["x-message-ttl"] = m.ttl.Milliseconds()
+	}
 	if m.isOrdered(queue) {
 		arguments["x-single-active-consumer"] = true
 	}
@@ -70,7 +76,7 @@ func (m mix) declareSource(server *testkit.Broker, client *testkit.Client, queue
 		return client.DeclareAutoDelete(queue, arguments)
 	}
 	if !m.isOrdered(queue) {
-		return client.DeclareSource(queue, nil)
+		return client.DeclareSource(queue, arguments)
 	}
 	version, err := server.Version()
 	if err != nil {

@@ -40,6 +40,8 @@ type publisher struct {
 	bodies  int    // bytes of the largest body
 	jobs    bool   // a tenth of the messages go to the queues with long work
 
+	zeroPriority bool // of every message
+
 	client  *testkit.Client // nil after an error
 	number  int
 	created map[string]int // IDs by queue
@@ -100,6 +102,9 @@ func (p *publisher) create() {
 
 	now := time.Now()
 	first := parcel{id: id, message: p.message(id), due: now}
+	if p.zeroPriority {
+		first.message.CorrelationId = testkit.ZeroCorrelationID // as it arrives
+	}
 	p.pending = append(p.pending, first)
 	switch n := p.draw.IntN(100); {
 	case n < 20:
@@ -162,6 +167,9 @@ func (p *publisher) publish(parcels []parcel) bool {
 	messages := make([]testkit.Message, len(parcels))
 	for i, one := range parcels {
 		messages[i] = testkit.Message{RoutingKey: one.id.Queue, Publishing: one.message}
+		if p.zeroPriority {
+			messages[i].Publishing = testkit.WithZeroPriority(one.message)
+		}
 	}
 	began := time.Now()
 	err := p.try(messages)
@@ -181,8 +189,13 @@ var errNotSent = errors.New("no connection to the broker")
 
 func (p *publisher) try(messages []testkit.Message) error {
 	if p.client == nil {
+		dial := testkit.Dial
+		if p.zeroPriority {
+			dial = testkit.DialWithZeroPriority
+		}
+
 		var err error
-		if p.client, err = testkit.Dial(p.url); err != nil {
+		if p.client, err = dial(p.url); err != nil {
 			p.client = nil
 			time.Sleep(500 * time.Millisecond) // the broker is unreachable
 			return errors.Join(errNotSent, err)

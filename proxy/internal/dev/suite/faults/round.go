@@ -25,7 +25,7 @@ func (s *stage) round(seed uint64, d time.Duration, lanes []lane) (*check.Histor
 	defer cancel()
 	p := &publisher{
 		url: s.servers.Broker.URL, service: s.service, draw: chance(fmt.Sprint(seed), "publisher"), prefix: fmt.Sprintf("s%d", seed), bodies: 1500,
-		jobs: s.mix.jobs, meter: meter, created: map[string]int{},
+		jobs: s.mix.jobs, zeroPriority: s.mix.zeroPriority, meter: meter, created: map[string]int{},
 	}
 	defer p.close()
 	published := make(chan error, 1)

@@ -5,7 +5,6 @@ package deadletters
 import (
 	"bytes"
 	"maps"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -13,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -121,36 +119,25 @@ func TestAnotherClientSeesThePriorityOfEveryCopy(t *testing.T) {
 	must.Equal(t, "edited", want, readPriorities(d, d.Queue, len(want)))
 }
 
-// zeroingConn sends the priority 0 for a persistent message with the priority 1 and the correlation ID "zero".
-type zeroingConn struct{ net.Conn }
-
-func (c zeroingConn) Write(p []byte) (int, error) {
-	return c.Conn.Write(bytes.ReplaceAll(p, []byte("\x02\x01\x04zero"), []byte("\x02\x00\x04zero")))
-}
-
 // publishLargeDeadLetters gives every nth dead letter the priority 0, and the others none. The management API would take
 // minutes for hundreds.
 func publishLargeDeadLetters(d *fixture.Deployment, ids []string, nth int) {
-	dial := func(network, address string) (net.Conn, error) {
-		socket, err := net.Dial(network, address)
-		return zeroingConn{socket}, err
-	}
-	connection, err := amqp.DialConfig(d.Broker.URL, amqp.Config{Dial: dial, Heartbeat: time.Minute})
-	d.Must(err)
-	channel, err := connection.Channel()
+	client, err := testkit.DialWithZeroPriority(d.Broker.URL)
 	d.Must(err)
 
+	var messages []testkit.Message
 	for i, id := range ids {
 		dead := fixture.NewDeadLetter(d.Queue, id, nil)
 		dead.Body = bytes.Repeat([]byte("x"), 10_000)
 		if i%nth == 0 {
-			dead.Priority, dead.CorrelationId = 1, "zero"
+			dead = testkit.WithZeroPriority(dead)
 		}
-		d.Must(channel.PublishWithContext(d.Ctx, "", d.Dead, false, false, dead))
+		messages = append(messages, testkit.Message{RoutingKey: d.Dead, Publishing: dead})
 	}
+	d.Must(client.Publish(d.Ctx, messages...))
 
 	d.WaitDepth(d.Dead, len(ids))
-	d.Must(connection.Close())
+	d.Must(client.Close())
 }
 
 // Since RabbitMQ 4.3, the copies of dead letters without a priority overtake those with the priority 0.
