@@ -140,7 +140,7 @@ func (p *Pass) Run(ctx context.Context, cfg *config.Config) error {
 	defer cancelAbort()
 
 	guard.awaitSafeStart(ctx, source.Conn, publisher)
-	err = p.checkAndTransfer(ctx, publishCtx, source, publisher, guard)
+	err = p.checkAndTransfer(ctx, publishCtx, client, source, publisher, guard)
 	if err == nil {
 		guard.afterSuccess(source.Conn)
 	} else {
@@ -167,7 +167,7 @@ func (p *Pass) Run(ctx context.Context, cfg *config.Config) error {
 // checkAndTransfer checks the destination queue if the plan needs it, gives another reader time to end, and then
 // handles the dead letters. The end of readCtx stops the reading, and the end of publishCtx also cancels the publishes.
 func (p *Pass) checkAndTransfer(
-	readCtx, publishCtx context.Context, source *broker.Source, publisher Publisher, guard *alarmGuard,
+	readCtx, publishCtx context.Context, client *broker.Broker, source *broker.Source, publisher Publisher, guard *alarmGuard,
 ) (err error) {
 	destination := p.Queue.Name
 	if p.NeedsQueue {
@@ -178,6 +178,13 @@ func (p *Pass) checkAndTransfer(
 
 	if p.putsBack() {
 		p.room = readRoom(readCtx, guard.cfg, &p.Queue, source.Conn)
+	}
+	if p.room != nil {
+		p.room.conn, err = client.Dial(readCtx, "redrive")
+		if err != nil {
+			return fmt.Errorf("connect: %w", err)
+		}
+		defer broker.Disconnect(p.room.conn)
 	}
 
 	// Announce makes this reader known, waits for another reader to end, and counts the messages.

@@ -27,7 +27,9 @@ const (
 
 // room knows how much a pass may put into a queue that drops its oldest message when it is full.
 type room struct {
-	conn      *broker.Connection
+	// conn is only for counting. The source's connection receives no reply while many dead letters wait to be taken.
+	conn *broker.Connection
+
 	queue     string
 	maxLength int64 // or policy.NoLimit
 	maxBytes  int64 // likewise
@@ -43,7 +45,7 @@ func readRoom(ctx context.Context, cfg *config.Config, queue *config.Queue, conn
 		return nil
 	}
 
-	return &room{conn: conn, queue: queue.Name, maxLength: limits.MaxLength, maxBytes: limits.MaxBytes}
+	return &room{queue: queue.Name, maxLength: limits.MaxLength, maxBytes: limits.MaxBytes}
 }
 
 // exceededLimit names the limit that leaves no room for a body of this size behind the ready messages, or returns "".
@@ -78,7 +80,10 @@ func (p *Pass) waitForRoom(ctx context.Context, dead republish.DeadLetter) error
 	deadline := time.Now().Add(maxRoomWait)
 
 	for {
-		ready, _, err := broker.CountQueue(p.room.conn, p.room.queue, broker.AccessWrite)
+		ready, _, err := broker.CountQueueContext(ctx, p.room.conn, p.room.queue)
+		if ctx.Err() != nil {
+			return ErrInterrupted
+		}
 		if err != nil {
 			return fmt.Errorf("count the queue %s, which has a length limit: %w", p.room.queue, err)
 		}

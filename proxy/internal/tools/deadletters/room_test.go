@@ -1,0 +1,54 @@
+package deadletters_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/dev/kit/world"
+	"rabbitonce/proxy/internal/tools/deadletters"
+)
+
+var distantLimit = world.Options{Arguments: amqp.Table{"x-max-length": int64(1_000_000)}}
+
+// The connection that reads the dead letters receives nothing while over 1 MiB of them wait to be taken.
+func TestTheQueueIsCountedWhileManyDeadLettersAreReadAhead(t *testing.T) {
+	world.Run(t, distantLimit, func(t *testing.T, w *world.World) {
+		w.Declare(world.DeadLetterQueue, amqp.Table{"x-queue-type": "quorum"})
+		ids := world.IDs("a", 300)
+		for i, id := range ids {
+			dead := stored(i, id, "", nil)
+			dead.Body = make([]byte, 20_000)
+			w.PublishTo(world.DeadLetterQueue, dead)
+		}
+		o := newOperator(t, w, "laptop")
+		names := o.names("id=" + ids[140])
+
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer cancel()
+		_, err := o.Retry(ctx, names, deadletters.DefaultRate, nil)
+
+		must.Succeed(t, err)
+		w.WantQueue(world.Queue, 1, 0)
+		w.WantQueue(world.DeadLetterQueue, 299, 0)
+	})
+}
+
+func TestAnInterruptEndsACountThatHangs(t *testing.T) {
+	world.Run(t, distantLimit, func(t *testing.T, w *world.World) {
+		fill(w, "quorum", 10, "")
+		o := newOperator(t, w, "laptop")
+		names := o.names()
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, err := o.Retry(ctx, names, 1, func(deadletters.Progress) { w.Broker.HangCounts(world.Queue, true) })
+
+		must.Equal(t, "the error", deadletters.ErrInterrupted.Error(), err.Error())
+		putBack, _ := w.Broker.Count(world.Queue)
+		w.WantQueue(world.DeadLetterQueue, 10-putBack, 0)
+	})
+}
