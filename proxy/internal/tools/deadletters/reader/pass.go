@@ -56,6 +56,7 @@ type Pass struct {
 	selected     int // dead letters that count towards Plan.Limit
 	unacked      int // deliveries that the pass has received and not acknowledged
 	bytesRead    int64
+	sawPriority  bool // some dead letter that was read has a priority, even 0
 
 	// The dead letters that stay in the queue.
 	kept          int // held or moved

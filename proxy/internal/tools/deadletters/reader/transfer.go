@@ -86,13 +86,18 @@ func (p *Pass) readQueue(readCtx, publishCtx context.Context) error {
 			toRead += int(delivery.MessageCount)
 		}
 
+		if broker.PriorityOf(delivery) != nil {
+			p.sawPriority = true
+		}
+
 		dead := republish.ReadDeadLetter(delivery, identify)
 		if err := p.handleDeadLetter(readCtx, publishCtx, dead); err != nil {
 			return err
 		}
 	}
 
-	if p.overtaken > 0 && !p.LimitReached() {
+	// Without priorities nothing overtakes. The pass has then read an arrival after all the others, or was misled by a clock.
+	if p.sawPriority && p.overtaken > 0 && !p.LimitReached() {
 		return fmt.Errorf("up to %d dead letter(s) were not read, because new ones with a higher priority took their place",
 			p.overtaken)
 	}

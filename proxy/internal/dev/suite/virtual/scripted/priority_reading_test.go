@@ -129,3 +129,24 @@ func TestARedriveSaysThatNewDeadLettersTookThePlaceOfOthers(t *testing.T) {
 		w.WantQueue(world.DeadLetterQueue, 505-putBack, 0)
 	})
 }
+
+func TestARedriveBlamesNoPriorityInAQueueThatHasNone(t *testing.T) {
+	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+		w.Declare(world.DeadLetterQueue, nil)
+		addRankedDeadLetters(w, "max-age", "none", world.IDs("stays", 500)...) // more than a pass can hold
+		addRankedDeadLetters(w, "rejected", "none", world.IDs("order", 5)...)
+
+		fromFastClock := world.Message("last")
+		fromFastClock.Headers = amqp.Table{
+			"x-rabbitonce-queue": world.Queue, "x-rabbitonce-dead-at": republish.FormatTime(time.Now().Add(10 * time.Second)),
+		}
+		fromFastClock.Body = make([]byte, 20_000)
+		w.PublishTo(world.DeadLetterQueue, fromFastClock)
+
+		result := redriveSlowly(w).Wait()
+
+		w.Want("exit code with "+result.Stderr, result.Code, 0)
+		w.WantQueue(world.Queue, 5, 0)
+		w.WantQueue(world.DeadLetterQueue, 501, 0)
+	})
+}
