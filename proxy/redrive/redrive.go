@@ -29,7 +29,8 @@ type Redrive struct {
 	syntax  answer.Syntax
 	queue   config.Queue
 	out     *Output
-	bodies  bodiesByID // what a deletion selects, as found by a dry run
+	bodies  bodiesByID         // what a deletion selects, as found by a dry run
+	twins   *letter.TwinFinder // of the current pass
 
 	warnedOfRepeat bool
 }
@@ -129,6 +130,7 @@ func (r *Redrive) runPass(ctx context.Context, cfg *config.Config, pass *reader.
 // newPass returns a pass over the dead-letter queue that carries out the options and reports to r.out.
 func (r *Redrive) newPass() *reader.Pass {
 	idCount := len(r.options.IDs) // 0 selects every ID, so the length of the pass is unknown
+	r.twins = letter.NewTwinFinder()
 
 	pass := &reader.Pass{Plan: reader.Plan{
 		Queue:       r.queue,
@@ -154,7 +156,7 @@ func (r *Redrive) newPass() *reader.Pass {
 
 // selects reports whether the run applies to a dead letter. A deletion applies only to what findBodies has found.
 func (r *Redrive) selects(dead republish.DeadLetter) bool {
-	match := r.options.match(dead)
+	match := r.options.match(r.twins.WithAnswer(dead))
 	if match == letter.Unsearched {
 		r.unsearched++
 	}
@@ -179,7 +181,7 @@ func (r *Redrive) visit(dead republish.DeadLetter) (reader.Step, error) {
 		}
 		r.addToReport(dead)
 
-		err := r.out.printDeadLetter(dead)
+		err := r.out.printDeadLetter(r.twins.WithAnswer(dead))
 		return reader.Keep(), err
 	}
 

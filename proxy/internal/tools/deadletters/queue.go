@@ -152,24 +152,24 @@ type Scan struct {
 const noLimit = 0
 
 // browse calls visit for the first limit selected dead letters, copies included. It leaves all of them in the queue.
-// A twin has the answer of its original: see twinFinder.
+// A twin has the answer of its original: see letter.TwinFinder.
 func (q *Queue) browse(
 	ctx context.Context, selector Selector, limit int, onProgress ProgressFunc, visit func(republish.DeadLetter) error,
 ) (Scan, error) {
-	twins := newTwinFinder()
+	twins := letter.NewTwinFinder()
 	return q.browseStored(ctx, selector, twins, limit, onProgress, func(dead republish.DeadLetter) error {
-		return visit(twins.withAnswer(dead))
+		return visit(twins.WithAnswer(dead))
 	})
 }
 
 // browseStored selects like browse, but gives visit each dead letter as it is stored.
 func (q *Queue) browseStored(
-	ctx context.Context, selector Selector, twins *twinFinder, limit int, onProgress ProgressFunc,
+	ctx context.Context, selector Selector, twins *letter.TwinFinder, limit int, onProgress ProgressFunc,
 	visit func(republish.DeadLetter) error,
 ) (Scan, error) {
 	matches := map[letter.Match]int{}
 	selects := func(dead republish.DeadLetter) bool {
-		match := selector.Match(twins.withAnswer(dead))
+		match := selector.Match(twins.WithAnswer(dead))
 		matches[match]++
 		return match == letter.Selected
 	}

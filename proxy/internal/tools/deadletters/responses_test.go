@@ -189,6 +189,31 @@ func TestTheDuplicateOfARejectedMessageHasACause(t *testing.T) {
 	})
 }
 
+func TestRedriveSelectsTwinsAsListDoes(t *testing.T) {
+	for _, option := range []string{"group", "status", "text"} {
+		world.RunCase(t, option, world.Options{}, func(t *testing.T, w *world.World) {
+			answered := amqp.Table{"x-rabbitonce-dead-id": "1", "x-rabbitonce-status": int64(422), "x-rabbitonce-response": "no stock"}
+			w.Declare(world.DeadLetterQueue, nil)
+			w.PublishTo(world.DeadLetterQueue,
+				stored(1, "a", "", answered),
+				stored(2, "a", "", amqp.Table{"x-rabbitonce-dead-id": "1"}),
+				stored(3, "b", "", amqp.Table{"x-rabbitonce-dead-id": "2"}))
+
+			o := newOperator(t, w, "laptop")
+			overview, err := o.Groups(t.Context(), deadletters.Selector{IDs: []string{"a"}}, nil)
+			must.Succeed(t, err)
+			value := map[string]string{"group": overview.Groups[0].Key, "status": "422", "text": "no stock"}[option]
+
+			preview := w.Command("redrive", world.Queue, "--"+option, value, "--dry-run")
+			must.Equal(t, "responses in the preview", 2, strings.Count(preview.Stdout, "no stock"))
+
+			must.Equal(t, "exit code", 0, w.Command("redrive", world.Queue, "--"+option, value).Code)
+			w.WantQueue(world.Queue, 2, 0)
+			must.Equal(t, "left", []string{"b"}, idsOf(o.list()))
+		})
+	}
+}
+
 func TestOnlyATwinSharesTheResponseOfADeadLetter(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		answered := amqp.Table{"x-rabbitonce-dead-id": "1", "x-rabbitonce-status": int64(422), "x-rabbitonce-response": "no stock"}

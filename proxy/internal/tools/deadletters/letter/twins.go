@@ -1,15 +1,14 @@
-package deadletters
+package letter
 
 import (
 	"hash/maphash"
 	"maps"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/republish"
 )
 
-// twinDistance is how many answers a twinFinder remembers at least. A twin follows its original closely.
+// twinDistance is how many answers a TwinFinder remembers at least. A twin follows its original closely.
 const twinDistance = 1000
 
 // answerHeaders tell how the last request for a dead letter ended.
@@ -22,9 +21,9 @@ var answerHeaders = [...]string{
 // lastAnswer has the values of answerHeaders, or nil for those that are missing.
 type lastAnswer [len(answerHeaders)]any
 
-// twinFinder serves one pass over the queue. A twin is the dead letter of a duplicate that was not sent, because it
+// TwinFinder serves one pass over the queue. A twin is the dead letter of a duplicate that was not sent, because it
 // found the record dead. It has the original's dead-id, but lacks the answer that would put it into the same group.
-type twinFinder struct {
+type TwinFinder struct {
 	seed          maphash.Seed
 	recent, older map[twinKey]lastAnswer
 }
@@ -35,14 +34,15 @@ type twinKey struct {
 	bodyHash   uint64
 }
 
-func newTwinFinder() *twinFinder {
-	return &twinFinder{seed: maphash.MakeSeed(), recent: map[twinKey]lastAnswer{}}
+// NewTwinFinder returns a finder that has seen no dead letter.
+func NewTwinFinder() *TwinFinder {
+	return &TwinFinder{seed: maphash.MakeSeed(), recent: map[twinKey]lastAnswer{}}
 }
 
-// withAnswer returns a twin with the answer of its original, if that has come before. It returns any other dead letter
+// WithAnswer returns a twin with the answer of its original, if that has come before. It returns any other dead letter
 // as it is. The result is for reading only, and must not be published or exported.
-func (f *twinFinder) withAnswer(dead republish.DeadLetter) republish.DeadLetter {
-	key := twinKey{id: dead.ID, deadID: letter.Annotation(dead, "dead-id"), bodyHash: maphash.Bytes(f.seed, dead.Body)}
+func (f *TwinFinder) WithAnswer(dead republish.DeadLetter) republish.DeadLetter {
+	key := twinKey{id: dead.ID, deadID: Annotation(dead, "dead-id"), bodyHash: maphash.Bytes(f.seed, dead.Body)}
 	if key.deadID == "" {
 		return dead
 	}
@@ -62,7 +62,7 @@ func (f *twinFinder) withAnswer(dead republish.DeadLetter) republish.DeadLetter 
 	return dead
 }
 
-func (f *twinFinder) remember(key twinKey, answer lastAnswer) {
+func (f *TwinFinder) remember(key twinKey, answer lastAnswer) {
 	if len(f.recent) == twinDistance {
 		f.older = f.recent
 		f.recent = map[twinKey]lastAnswer{}
