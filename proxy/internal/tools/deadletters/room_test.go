@@ -2,6 +2,8 @@ package deadletters_test
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -50,5 +52,17 @@ func TestAnInterruptEndsACountThatHangs(t *testing.T) {
 		must.Equal(t, "the error", deadletters.ErrInterrupted.Error(), err.Error())
 		putBack, _ := w.Broker.Count(world.Queue)
 		w.WantQueue(world.DeadLetterQueue, 10-putBack, 0)
+	})
+}
+
+func TestAnEditNeedsRoomForItsNewBody(t *testing.T) {
+	world.Run(t, world.Options{Arguments: amqp.Table{"x-max-length-bytes": int64(1000)}}, func(t *testing.T, w *world.World) {
+		fill(w, "quorum", 1, "")
+		w.Publish("waiting")
+
+		_, err := newOperator(t, w, "laptop").edit(`{"note":"` + strings.Repeat("x", 985) + `"}`)
+
+		must.Contain(t, fmt.Sprint(err), "max-length-bytes 1000")
+		w.WantQueue(world.DeadLetterQueue, 1, 0)
 	})
 }

@@ -34,7 +34,7 @@ type room struct {
 	maxLength int64 // or policy.NoLimit
 	maxBytes  int64 // likewise
 
-	largestBody        int64 // of the dead letters that were to be put back
+	putBack            bodySizes
 	waitedWhileKeeping time.Duration
 }
 
@@ -55,10 +55,9 @@ func (r *room) exceededLimit(ready, size int64) string {
 		return fmt.Sprint("max-length ", r.maxLength)
 	}
 
-	// AMQP does not count a queue's bytes, so each of its messages is taken to be as large as the largest dead letter.
-	mayPassHalf := ready > 0 && (ready+1)*r.largestBody > r.maxBytes/2
+	mayPassHalf := ready > 0 && r.putBack.estimate(ready, size) > r.maxBytes/2
 	if mayPassHalf || size > r.maxBytes {
-		return fmt.Sprint("max-length-bytes ", r.maxBytes)
+		return fmt.Sprintf("max-length-bytes %d (its bytes are an estimate, from the sizes of the dead letters)", r.maxBytes)
 	}
 
 	return ""
@@ -76,7 +75,6 @@ func (p *Pass) waitForRoom(ctx context.Context, dead republish.DeadLetter) error
 	}
 
 	size := publishedSize(dead)
-	p.room.largestBody = max(p.room.largestBody, size)
 	deadline := time.Now().Add(maxRoomWait)
 
 	for {
@@ -90,6 +88,7 @@ func (p *Pass) waitForRoom(ctx context.Context, dead republish.DeadLetter) error
 
 		limit := p.room.exceededLimit(int64(ready), size)
 		if limit == "" {
+			p.room.putBack.add(size)
 			return nil
 		}
 
@@ -110,13 +109,9 @@ func (p *Pass) waitForRoom(ctx context.Context, dead republish.DeadLetter) error
 
 // publishedSize returns the size of the body that the source queue would get.
 func publishedSize(dead republish.DeadLetter) int64 {
-	if !republish.IsCompressed(dead.Delivery) {
-		return int64(len(dead.Body))
-	}
-
 	decompressed, err := dead.Decompressed()
 	if err != nil { // nothing will be published
 		return 0
 	}
-	return int64(len(decompressed.Body))
+	return int64(len(decompressed.Original().Body))
 }

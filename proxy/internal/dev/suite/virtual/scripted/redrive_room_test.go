@@ -115,3 +115,51 @@ func TestWaitingForRoomHoldsNoSkippedDeadLetterUntilTheConsumerTimeout(t *testin
 		w.Want("processed or left", len(w.Requests())+len(left), len(all))
 	})
 }
+
+// addSizedDeadLetters adds n dead letters with a body of this size.
+func addSizedDeadLetters(w *world.World, prefix string, n, size int) []string {
+	ids := world.IDs(prefix, n)
+	for _, id := range ids {
+		w.PublishTo(world.DeadLetterQueue, sizedDeadLetter(id, size))
+	}
+	return ids
+}
+
+func sizedDeadLetter(id string, size int) amqp.Publishing {
+	m := world.Message(id)
+	m.Body = make([]byte, size)
+	m.Headers = amqp.Table{"x-rabbitonce-queue": world.Queue, "x-rabbitonce-reason": "rejected"}
+	return m
+}
+
+func limitedToBytes(bytes int64) world.Options {
+	return world.Options{Arguments: amqp.Table{"x-max-length-bytes": bytes}}
+}
+
+func TestOneLargeDeadLetterLeavesRoomForManySmallOnes(t *testing.T) {
+	world.Run(t, limitedToBytes(100_000), func(_ *testing.T, w *world.World) {
+		w.Declare(world.DeadLetterQueue, nil)
+		all := slices.Concat(addSizedDeadLetters(w, "large", 1, 10_000), addSizedDeadLetters(w, "small", 99, 10))
+
+		w.Want("the exit code", w.Command("redrive", world.Queue).Code, 0)
+		wantNoneLost(w, all, len(all))
+	})
+}
+
+func TestSmallMessagesThatWereConsumedMakeNoRoomForLargeOnes(t *testing.T) {
+	world.Run(t, limitedToBytes(10_000), func(t *testing.T, w *world.World) {
+		w.Declare(world.DeadLetterQueue, nil)
+		small := addSizedDeadLetters(w, "small", 300, 1)
+		large := addSizedDeadLetters(w, "large", 30, 1000)
+
+		running := w.StartCommand(world.Call{Args: []string{"redrive", world.Queue, "--rate", "1"}})
+		for consumed := 0; consumed < len(small); time.Sleep(500 * time.Millisecond) {
+			consumed += len(w.Broker.Purge(world.Queue))
+		}
+		result := running.Wait()
+
+		w.Want("the exit code", result.Code, 1)
+		wantNoneLost(w, large, 5)
+		must.Contain(t, result.Stderr, "max-length-bytes 10000", "an estimate")
+	})
+}
