@@ -76,7 +76,7 @@ type Pass struct {
 	results      chan publishResult // has capacity for all publishes in flight
 	nextAllowed  time.Time          // when the rate allows the next one to leave
 	room         *room              // nil unless the source queue drops its oldest message when it is full
-	stuck        int                // compressed dead letters that could not be put back
+	stuck        int                // damaged or oversized dead letters that could not be put back
 	lastStuckErr error
 	hasTakenOut  bool
 	others       otherNames

@@ -2,6 +2,7 @@ package reader
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -24,6 +25,8 @@ const (
 	// maxHeadroom is the most places that a pass leaves free for the queue's publishers. A small queue keeps half.
 	maxHeadroom = 1000
 )
+
+var errNeverFits = errors.New("the queue would drop it")
 
 // room knows how much a pass may put into a queue that drops its oldest message when it is full.
 type room struct {
@@ -50,13 +53,16 @@ func readRoom(ctx context.Context, cfg *config.Config, queue *config.Queue, conn
 
 // exceededLimit names the limit that leaves no room for a body of this size behind the ready messages, or returns "".
 func (r *room) exceededLimit(ready, size int64) string {
+	if ready == 0 { // waiting cannot make more room
+		return ""
+	}
+
 	headroom := min(r.maxLength/2, maxHeadroom)
 	if ready >= r.maxLength-headroom {
 		return fmt.Sprint("max-length ", r.maxLength)
 	}
 
-	mayPassHalf := ready > 0 && r.putBack.estimate(ready, size) > r.maxBytes/2
-	if mayPassHalf || size > r.maxBytes {
+	if r.putBack.estimate(ready, size) > r.maxBytes/2 {
 		return fmt.Sprintf("max-length-bytes %d (its bytes are an estimate, from the sizes of the dead letters)", r.maxBytes)
 	}
 
@@ -64,26 +70,36 @@ func (r *room) exceededLimit(ready, size int64) string {
 }
 
 // waitForRoom handles events until the source queue can take the message of a dead letter without dropping another.
-// It fails if that takes too long.
+// It fails if that takes too long, and with errNeverFits if the body alone is above the limit.
 func (p *Pass) waitForRoom(ctx context.Context, dead republish.DeadLetter) error {
 	if p.room == nil {
 		return nil
+	}
+
+	size := publishedSize(dead)
+	if size > p.room.maxBytes {
+		return fmt.Errorf("%w, because its %d bytes are above max-length-bytes %d: raise the limit",
+			errNeverFits, size, p.room.maxBytes)
 	}
 
 	if err := p.waitForPublishes(ctx); err != nil { // the count must include them
 		return err
 	}
 
-	size := publishedSize(dead)
 	deadline := time.Now().Add(maxRoomWait)
 
 	for {
-		ready, _, err := broker.CountQueueContext(ctx, p.room.conn, p.room.queue)
+		ready, consumers, err := broker.CountQueueContext(ctx, p.room.conn, p.room.queue)
 		if ctx.Err() != nil {
 			return ErrInterrupted
 		}
 		if err != nil {
 			return fmt.Errorf("count the queue %s, which has a length limit: %w", p.room.queue, err)
+		}
+
+		if p.room.maxLength == 0 && consumers == 0 {
+			return fmt.Errorf("the queue %s has max-length 0 and no consumer, so it would drop every message. "+
+				"The rest stay dead letters: start its consumer (resume the queue if it is paused), or raise the limit", p.room.queue)
 		}
 
 		limit := p.room.exceededLimit(int64(ready), size)

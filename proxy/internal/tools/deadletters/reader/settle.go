@@ -44,7 +44,12 @@ func (p *Pass) putBackOrRemove(readCtx, publishCtx context.Context, dead republi
 	if err := p.waitForRecordDeletion(readCtx, dead); err != nil {
 		return p.keepAfterError(publishCtx, dead, err)
 	}
-	if err := p.waitForRoom(readCtx, *step.putBack); err != nil {
+
+	err := p.waitForRoom(readCtx, *step.putBack)
+	if errors.Is(err, errNeverFits) {
+		return p.keepStuck(publishCtx, dead, err)
+	}
+	if err != nil {
 		return p.keepAfterError(publishCtx, dead, err)
 	}
 	return p.putBack(readCtx, publishCtx, *step.putBack)

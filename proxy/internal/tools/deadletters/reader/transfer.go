@@ -47,7 +47,7 @@ func (p *Pass) Transfer(readCtx, publishCtx context.Context, from Source, to Pub
 	err = errors.Join(err, flushErr)
 
 	if p.stuck > 0 {
-		stuckErr := fmt.Errorf("%d of the compressed dead letters could not be put back: %w", p.stuck, p.lastStuckErr)
+		stuckErr := fmt.Errorf("%d of the dead letters could not be put back: %w", p.stuck, p.lastStuckErr)
 		err = errors.Join(err, stuckErr)
 	}
 

@@ -163,3 +163,39 @@ func TestSmallMessagesThatWereConsumedMakeNoRoomForLargeOnes(t *testing.T) {
 		must.Contain(t, result.Stderr, "max-length-bytes 10000", "an estimate")
 	})
 }
+
+func TestADeadLetterAboveTheByteLimitStaysAndBlocksNoOther(t *testing.T) {
+	for name, command := range commandsThatPutBack {
+		world.RunCase(t, name, limitedToBytes(1000), func(t *testing.T, w *world.World) {
+			w.Declare(world.DeadLetterQueue, nil)
+			large := addSizedDeadLetters(w, "large", 1, 1001)
+			small := addSizedDeadLetters(w, "small", 3, 1)
+
+			result := w.Command(command...)
+
+			w.Want("the exit code", result.Code, 1)
+			must.Contain(t, result.Stderr, large[0], "1001 bytes", "max-length-bytes 1000", "raise the limit")
+			w.Want("the queue", slices.Sorted(slices.Values(idsInQueue(w, world.Queue))), small)
+			w.Want("dead letters", idsInQueue(w, world.DeadLetterQueue), large)
+			w.Want("it did not wait", w.Elapsed() < time.Minute, true)
+		})
+	}
+}
+
+func TestAQueueOfLengthZeroTakesDeadLettersOnlyForAConsumer(t *testing.T) {
+	world.Run(t, limitedTo(0), func(t *testing.T, w *world.World) {
+		w.Declare(world.DeadLetterQueue, nil)
+		all := fillDeadLetterQueue(w, 5)
+
+		result := w.Command("redrive", world.Queue)
+		w.Want("the exit code without a consumer", result.Code, 1)
+		must.Contain(t, result.Stderr, "max-length 0", "no consumer")
+		w.Want("it did not wait", w.Elapsed() < time.Minute, true)
+		w.WantQueue(world.DeadLetterQueue, len(all), 0)
+
+		startSettled(w, "first")
+		w.Want("the exit code", w.Command("redrive", world.Queue).Code, 0)
+		time.Sleep(time.Minute)
+		w.WantOnce(all...)
+	})
+}
