@@ -1,9 +1,13 @@
 package deadletters_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"net"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -64,5 +68,64 @@ func TestAnEditNeedsRoomForItsNewBody(t *testing.T) {
 
 		must.Contain(t, fmt.Sprint(err), "max-length-bytes 1000")
 		w.WantQueue(world.DeadLetterQueue, 1, 0)
+	})
+}
+
+// declareCounter counts a client's queue.declare calls, by which it counts a queue.
+type declareCounter struct {
+	net.Conn
+	count *atomic.Int32
+}
+
+func (c declareCounter) Write(frame []byte) (int, error) {
+	const headerSize = 7
+	queueDeclare := []byte{0, 50, 0, 10}
+
+	if bytes.Index(frame, queueDeclare) == headerSize {
+		c.count.Add(1)
+	}
+	return c.Conn.Write(frame)
+}
+
+func TestAQueueIsSeldomCountedFarFromItsLimit(t *testing.T) {
+	world.Run(t, world.Options{Arguments: amqp.Table{"x-max-length": int64(1000)}}, func(t *testing.T, w *world.World) {
+		fill(w, "quorum", 600, "")
+
+		var declares atomic.Int32
+		cfg := w.Config("operator")
+		cfg.SetBrokerDialer(func(ctx context.Context, address string, _ time.Duration) (net.Conn, error) {
+			conn, err := w.Net.Dial(ctx, "operator", address)
+			return declareCounter{Conn: conn, count: &declares}, err
+		})
+		o := operatorWith(t, w, cfg)
+
+		first := deadletters.Names{}
+		for _, listed := range o.list()[:300] {
+			first[listed.Name] = true
+		}
+		declares.Store(0)
+		_, err := o.Retry(t.Context(), first, 0, nil)
+		must.Succeed(t, err)
+		if declares.Load() > 50 {
+			t.Errorf("%d counts for 300 messages", declares.Load())
+		}
+
+		_, err = o.Retry(t.Context(), o.names(), 0, nil)
+		must.Contain(t, fmt.Sprint(err), "max-length 1000")
+		w.WantQueue(world.Queue, 500, 0)
+	})
+}
+
+func TestASlowRetryNoticesThatPublishersHaveFilledTheQueue(t *testing.T) {
+	world.Run(t, world.Options{Arguments: amqp.Table{"x-max-length": int64(400)}}, func(t *testing.T, w *world.World) {
+		fill(w, "quorum", 5, "")
+		o := newOperator(t, w, "laptop")
+
+		fillQueue := sync.OnceFunc(func() { w.Publish(world.IDs("live", 399)...) })
+		result, err := o.Retry(t.Context(), o.names(), 0.2, func(deadletters.Progress) { fillQueue() })
+
+		must.Contain(t, fmt.Sprint(err), "max-length 400")
+		w.Want("retried", result.Changed, 1)
+		w.Want("dropped", len(w.Broker.Drops()), 0)
 	})
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // A queue with a length limit confirms a message even when it is full, and drops its oldest for it. So a pass counts such
-// a queue before each message that it puts back, and waits while the queue has no room.
+// a queue as it puts messages back, and waits while the queue has no room.
 
 const (
 	roomPollInterval = 100 * time.Millisecond
@@ -24,6 +24,10 @@ const (
 	maxRoomWaitWhileKeeping = maxHeldTime / 2
 	// maxHeadroom is the most places that a pass leaves free for the queue's publishers. A small queue keeps half.
 	maxHeadroom = 1000
+
+	// Far from the limit, one count allows several messages. It expires soon, because the queue has other publishers.
+	messagesPerCount = 100
+	maxCountAge      = time.Second
 )
 
 var errNeverFits = errors.New("the queue would drop it")
@@ -39,6 +43,11 @@ type room struct {
 
 	putBack            bodySizes
 	waitedWhileKeeping time.Duration
+
+	// The latest count.
+	ready        int64
+	countedAt    time.Time
+	putBackSince int
 }
 
 // readRoom returns nil unless the queue is known to drop its oldest message at a length limit.
@@ -69,6 +78,36 @@ func (r *room) exceededLimit(ready, size int64) string {
 	return ""
 }
 
+// isFarFromLimit reports whether the latest count still shows room for a body of this size.
+func (r *room) isFarFromLimit(size int64) bool {
+	if r.putBackSince >= messagesPerCount || time.Since(r.countedAt) >= maxCountAge {
+		return false
+	}
+
+	return r.exceededLimit(r.ready+messagesPerCount, size) == ""
+}
+
+// count asks the broker how many messages are ready. It fails if the queue would drop any message.
+func (r *room) count(ctx context.Context) error {
+	askedAt := time.Now()
+
+	ready, consumers, err := broker.CountQueueContext(ctx, r.conn, r.queue)
+	switch {
+	case ctx.Err() != nil:
+		return ErrInterrupted
+	case err != nil:
+		return fmt.Errorf("count the queue %s, which has a length limit: %w", r.queue, err)
+	case r.maxLength == 0 && consumers == 0:
+		return fmt.Errorf("the queue %s has max-length 0 and no consumer, so it would drop every message. "+
+			"The rest stay dead letters: start its consumer (resume the queue if it is paused), or raise the limit", r.queue)
+	}
+
+	r.ready = int64(ready)
+	r.countedAt = askedAt
+	r.putBackSince = 0
+	return nil
+}
+
 // waitForRoom handles events until the source queue can take the message of a dead letter without dropping another.
 // It fails if that takes too long, and with errNeverFits if the body alone is above the limit.
 func (p *Pass) waitForRoom(ctx context.Context, dead republish.DeadLetter) error {
@@ -82,6 +121,19 @@ func (p *Pass) waitForRoom(ctx context.Context, dead republish.DeadLetter) error
 			errNeverFits, size, p.room.maxBytes)
 	}
 
+	if !p.room.isFarFromLimit(size) {
+		if err := p.countUntilRoom(ctx, size); err != nil {
+			return err
+		}
+	}
+
+	p.room.putBack.add(size)
+	p.room.putBackSince++
+	return nil
+}
+
+// countUntilRoom counts the source queue until it has room for a body of this size.
+func (p *Pass) countUntilRoom(ctx context.Context, size int64) error {
 	if err := p.waitForPublishes(ctx); err != nil { // the count must include them
 		return err
 	}
@@ -89,29 +141,19 @@ func (p *Pass) waitForRoom(ctx context.Context, dead republish.DeadLetter) error
 	deadline := time.Now().Add(maxRoomWait)
 
 	for {
-		ready, consumers, err := broker.CountQueueContext(ctx, p.room.conn, p.room.queue)
-		if ctx.Err() != nil {
-			return ErrInterrupted
-		}
-		if err != nil {
-			return fmt.Errorf("count the queue %s, which has a length limit: %w", p.room.queue, err)
+		if err := p.room.count(ctx); err != nil {
+			return err
 		}
 
-		if p.room.maxLength == 0 && consumers == 0 {
-			return fmt.Errorf("the queue %s has max-length 0 and no consumer, so it would drop every message. "+
-				"The rest stay dead letters: start its consumer (resume the queue if it is paused), or raise the limit", p.room.queue)
-		}
-
-		limit := p.room.exceededLimit(int64(ready), size)
+		limit := p.room.exceededLimit(p.room.ready, size)
 		if limit == "" {
-			p.room.putBack.add(size)
 			return nil
 		}
 
 		if time.Now().After(deadline) || p.room.waitedWhileKeeping >= maxRoomWaitWhileKeeping {
 			return fmt.Errorf("the queue %s drops its oldest message at %s, and has had no room for too long (%d ready). "+
 				"The rest stay dead letters: let the queue run empty (resume it if it is paused), or raise the limit",
-				p.room.queue, limit, ready)
+				p.room.queue, limit, p.room.ready)
 		}
 
 		if err := p.waitUntil(ctx, time.Now().Add(roomPollInterval)); err != nil {
