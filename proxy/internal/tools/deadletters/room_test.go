@@ -53,7 +53,7 @@ func TestAnInterruptEndsACountThatHangs(t *testing.T) {
 		defer cancel()
 		_, err := o.Retry(ctx, names, 1, func(deadletters.Progress) { w.Broker.HangCounts(world.Queue, true) })
 
-		must.Equal(t, "the error", deadletters.ErrInterrupted.Error(), err.Error())
+		must.Equal(t, "the error", deadletters.ErrInterrupted.Error(), fmt.Sprint(err))
 		putBack, _ := w.Broker.Count(world.Queue)
 		w.WantQueue(world.DeadLetterQueue, 10-putBack, 0)
 	})
