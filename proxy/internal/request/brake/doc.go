@@ -30,8 +30,8 @@
 //
 // # Letting go
 //
-// A dead letter can be retried, but a message that the broker has dropped is gone. So unless another consumer takes
-// the waiting messages, the brake lets go (letgo.go):
+// A dead letter can be retried, but a message that the broker has dropped is gone. So unless a healthy replica takes
+// the waiting messages, the brake lets go (letgo.go). Another program counts only where the brake can yield to it:
 //
 //   - Under a TTL or an expiration, it holds only retries once it has held messages for half of that time, or until an
 //     hour before its end. Under ORDERING it then holds nothing. When the backlog is gone, that time begins anew.

@@ -81,7 +81,7 @@ func (b *Brake) NoteExpiration(expiration time.Duration) {
 	}
 }
 
-// ForgetExpiration is called when the deliveries show that the waiting messages have no expiration after all.
+// ForgetExpiration is called when the deliveries show that the waiting messages live longer after all.
 func (b *Brake) ForgetExpiration() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -124,13 +124,16 @@ func (b *Brake) NoteCheck(check Check) {
 
 // holdsBacklogLocked reports whether new messages grow older because of the brake.
 func (b *Brake) holdsBacklogLocked(check Check) bool {
+	if check.Relieved { // they wait for the other consumer, as they would without the brake
+		return false
+	}
+
 	holdsNewMessages := b.level == All || b.drops.ordered
 	if !holdsNewMessages {
 		return check.HasReady && !b.proven // until the first success, new messages get only a few slots
 	}
 
-	// Beside another consumer, the few deliveries that wait here are no reason to send all later ones.
-	return check.HasReady || check.HasDeliveries && !check.Relieved
+	return check.HasReady || check.HasDeliveries
 }
 
 // Lifetime returns how long a message may wait in the queue, as far as the brake knows, or policy.Never.

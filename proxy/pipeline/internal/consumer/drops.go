@@ -22,18 +22,20 @@ func (q *Source) learnOfDrops(d *broker.Delivery, expirationAtBroker string) {
 	holds := q.Loop.Limiter.Holds
 	q.Loop.Guard.LearnBodySize(len(d.Body))
 
+	// Publishers that count down to a deadline give each message another expiration, so only twice the time is longer.
+	own, expires := message.ParseExpiration(d.Expiration)
+	if expires && own/2 <= holds.Lifetime() {
+		q.longLived = 0
+	} else {
+		q.longLived++
+	}
+
+	if q.longLived == q.Cfg.Prefetch {
+		holds.ForgetExpiration()
+	}
+
 	if expiration, ok := message.ParseExpiration(expirationAtBroker); ok {
 		holds.NoteExpiration(expiration)
-	}
-
-	if d.Expiration != "" {
-		q.withoutExpiration = 0
-		return
-	}
-
-	q.withoutExpiration++
-	if q.withoutExpiration == q.Cfg.Prefetch {
-		holds.ForgetExpiration()
 	}
 }
 
@@ -135,7 +137,9 @@ func (w *dropWatch) isRelieved(growth int) bool {
 	holds := q.Loop.Limiter.Holds
 
 	listMayLag := time.Since(holds.State().Since) < longestLag
-	outlastsLag := q.Loop.Guard.Room() > int64(minRoomToRely+2*growth) && holds.Lifetime() > 2*longestLag
+	hasRoom := q.Loop.Guard.Room() > int64(minRoomToRely+2*growth)
+	keepsItsMessages := hasRoom || q.Loop.Guard.Verdict().Retention.RefusesWhenFull
+	outlastsLag := keepsItsMessages && holds.Lifetime() > 2*longestLag
 	if listMayLag && !outlastsLag {
 		return false
 	}

@@ -85,7 +85,7 @@ type Source struct {
 	untried  atomic.Bool // see IsUntriedStandby
 	canYield atomic.Bool // peers.working, for other goroutines
 
-	withoutExpiration int // deliveries in a row; Receive owns it
+	longLived int // deliveries in a row that outlast what the brake expects; Receive owns it
 
 	// The goroutine of Loop.Run owns these.
 	undecodable undecodable
