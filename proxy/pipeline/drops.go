@@ -18,6 +18,7 @@ func (w *wiring) newDropWatch() *drops.Watch {
 	return drops.NewWatch(drops.Options{
 		Retention:     func() policy.Retention { return w.guard.Verdict().Retention },
 		IsHeld:        w.leavesMessagesWaiting,
+		GivesTurns:    func() bool { return !w.takesNoMessage() },
 		HasDeliveries: func() bool { return w.waits.Count() > 0 },
 		PeerTakesOver: w.peerTakesOver,
 	})
@@ -25,19 +26,28 @@ func (w *wiring) newDropWatch() *drops.Watch {
 
 // leavesMessagesWaiting reports whether any cause of queue_paused keeps new messages in the queue.
 func (w *wiring) leavesMessagesWaiting() bool {
-	applies := func(hold consumer.Hold) bool { return hold.Problem() != "" }
-	if w.pause.IsPaused() || slices.ContainsFunc(w.loop.Holds, applies) {
+	if w.takesNoMessage() {
 		return true
 	}
-
-	if state := w.sourceState.Status(); !state.Up {
-		return state.Why != broker.EndQueueMissing.String() // a missing queue has no messages to drop
+	if !w.sourceState.Status().Up { // the queue is missing
+		return false
 	}
 
 	// Under ORDERING, a held retry holds the messages behind it.
 	level := w.limiter.Holds.InForce()
 	stopsTheQueue := level == brake.All || level == brake.Retries && w.cfg.Ordering.Enabled()
 	return stopsTheQueue && w.limiter.Holds.State().Holding
+}
+
+// takesNoMessage reports whether a cause other than the brake has stopped the queue.
+func (w *wiring) takesNoMessage() bool {
+	applies := func(hold consumer.Hold) bool { return hold.Problem() != "" }
+	if w.pause.IsPaused() || slices.ContainsFunc(w.loop.Holds, applies) {
+		return true
+	}
+
+	state := w.sourceState.Status()
+	return !state.Up && state.Why != broker.EndQueueMissing.String() // a missing queue has no messages to drop
 }
 
 // peerTakesOver reports whether a healthy replica gets the messages that this one leaves.

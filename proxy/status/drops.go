@@ -30,7 +30,7 @@ func brokerMayHaveDropped(s *Snapshot) *Notice {
 
 	if found.Expired || !retention.RefusesWhenFull {
 		effects = append(effects, "The service does not get a message that the broker has dropped. "+fateOfDropped(retention))
-		advice += s.adviseRecovering(retention) + " "
+		advice += s.adviseRecovering(found) + " "
 	}
 	if found.Filled && retention.RefusesWhenFull {
 		effects = append(effects, "The full queue refused new messages. They are lost, unless their publishers use confirms and resend.")
@@ -58,7 +58,8 @@ func describeStop(found *drops.Finding) string {
 }
 
 // adviseRecovering says how to get back the messages that the broker has dropped.
-func (s *Snapshot) adviseRecovering(r policy.Retention) remedy.Text {
+func (s *Snapshot) adviseRecovering(found *drops.Finding) remedy.Text {
+	r := found.Retention
 	const republish = "have the publishers send that time's messages again, with the same IDs. " +
 		"To keep such messages in future, give the queue a dead-letter exchange: `rabbitonce check` says how."
 
@@ -67,22 +68,27 @@ func (s *Snapshot) adviseRecovering(r policy.Retention) remedy.Text {
 		return "When the queue is consumed again, " + republish
 	case policy.Unknown:
 		return "Look for a policy with a dead-letter exchange: " + s.rabbitmqctl("list_policies") + ". " +
-			"If the queue has one, run " + redriveDropped(r, "NAME") + " with the name of the queue behind it. " +
+			"If the queue has one, run " + redriveDropped(found, "NAME") + " with the name of the queue behind it. " +
 			"Otherwise " + republish
 	}
 
-	const notAllAtOnce = " If there are many, add a --rate that the service keeps up with, or the broker drops them again."
+	const options = " If there are many, add a --rate that the service keeps up with, or the broker drops them again. " +
+		"To include earlier stops, move --since back."
 	if len(r.KeptIn) == 1 {
-		return "When the queue is consumed again, run " + redriveDropped(r, r.KeptIn[0]) + "." + notAllAtOnce
+		return "When the queue is consumed again, run " + redriveDropped(found, r.KeptIn[0]) + "." + options
 	}
 
 	return remedy.Sprintf("Find the queue that is bound to the exchange %q: ", r.Exchange) +
 		s.rabbitmqctl("list_bindings") + ". " +
-		"When the stop is over, run " + redriveDropped(r, "NAME") + " with that queue's name." + notAllAtOnce
+		"When the stop is over, run " + redriveDropped(found, "NAME") + " with that queue's name." + options
 }
 
-// redriveDropped selects by reason, because the same queue can hold rejected messages whose work may be done.
-func redriveDropped(r policy.Retention, from string) remedy.Text {
+// redriveDropped selects by reason, because the same queue can hold rejected messages whose work may be done. It selects
+// by time, because a TTL is often meant to drop stale messages.
+func redriveDropped(found *drops.Finding, from string) remedy.Text {
+	const margin = time.Minute // a stop is noticed late, and the broker has a clock of its own
+
+	r := found.Retention
 	line := "rabbitonce redrive QUEUE --from " + answer.ShellQuote(from)
 	if r.TTL != nil {
 		line += " --reason broker-expired"
@@ -90,6 +96,8 @@ func redriveDropped(r policy.Retention, from string) remedy.Text {
 	if r.HasLengthLimit() && !r.RefusesWhenFull {
 		line += " --reason broker-maxlen"
 	}
+	line += " --since " + found.Began.Add(-margin).UTC().Format(time.RFC3339)
+
 	return remedy.Shell(line)
 }
 

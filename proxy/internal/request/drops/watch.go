@@ -21,6 +21,8 @@ type Options struct {
 	Retention func() policy.Retention
 	// IsHeld reports whether this replica leaves the queue's messages waiting.
 	IsHeld func() bool
+	// GivesTurns reports whether single messages still pass, as under the brake.
+	GivesTurns func() bool
 	// HasDeliveries reports whether messages wait in this replica, where no count shows them.
 	HasDeliveries func() bool
 	// PeerTakesOver reports whether another replica is known to take them. It may ask the store.
@@ -88,6 +90,7 @@ func (w *Watch) Report() Report {
 // NoteCount takes a count of the broker, also outside a stop.
 func (w *Watch) NoteCount(ready, consumers int) {
 	retention := w.opts.Retention()
+	givesTurns := w.opts.GivesTurns()
 	isFull := func(ready int) bool { return retention.Length != nil && int64(ready) >= *retention.Length }
 
 	w.mu.Lock()
@@ -102,7 +105,11 @@ func (w *Watch) NoteCount(ready, consumers int) {
 	}
 
 	s.filled = s.filled || hasFilled
-	s.hadMessages = s.hadMessages || ready > 0
+
+	// A queue that runs empty may have lost its messages, unless they were being taken, and long before their TTL.
+	wereTaken := givesTurns && retention.TTL != nil && s.longestWait() < *retention.TTL/2
+	s.hadMessages = ready > 0 || s.hadMessages && !wereTaken
+
 	if !s.hadMessages {
 		s.longestGap = s.longestWait()
 		s.emptyAt = time.Now()

@@ -60,7 +60,7 @@ func TestExpiredInAnOutage(t *testing.T) {
 			must.Contain(t, r.RunCommand(d.Settings(settings, r.AdminEnv()), "check", "--timeout", "1m").Out, mayHaveDropped)
 
 			advice := inspectOnOneLine(r)
-			redrive := find(d, `run (rabbitonce redrive .*? --reason broker-expired)`, advice)
+			redrive := find(d, `run (rabbitonce redrive .*? --reason broker-expired --since \S+Z)`, advice)
 			if !inPolicy { // without the management API, the remedy says how to find the queue
 				bindings := follow(d, find(d, `(rabbitmqctl list_bindings .*?)\. `, advice))
 				named := find(d, `bound to the exchange "(.*?)"`, advice)

@@ -3,6 +3,7 @@ package scripted
 import (
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -213,7 +214,7 @@ func TestTheBrakeNamesTheTTLWhileItHoldsAllMessages(t *testing.T) {
 }
 
 func TestTheWarningSaysWhatBecameOfTheMessages(t *testing.T) {
-	const redriveExpired = "rabbitonce redrive orders --from dropped --reason broker-expired."
+	const redriveExpired = "rabbitonce redrive orders --from dropped --reason broker-expired --since "
 	ttl := expiringAfter(20 * time.Second)
 	toExchange := amqp.Table{"x-message-ttl": int64(20_000), "x-dead-letter-exchange": "dlx"}
 	withAPI := []string{withManagement}
@@ -308,6 +309,17 @@ func TestAStopThatCostsNoMessageRaisesNoWarning(t *testing.T) {
 			time.Sleep(5 * time.Minute)
 			steadily(w, 50*time.Second)
 		}},
+		"by a brake whose single turns keep the queue empty": {expiringAfter(2 * time.Minute), func(w *world.World, _ *world.Replica) {
+			w.Publish("good")
+			time.Sleep(5 * time.Second)
+
+			w.Handle(world.Always(quickRejection))
+			w.Publish(world.IDs("bad", 50)...)
+			for _, id := range world.IDs("later", 40) {
+				time.Sleep(5 * time.Second)
+				w.Publish(id)
+			}
+		}},
 		"beside a healthy replica":                       {shortTTL, besideAReplica},
 		"beside a healthy replica, under a very low TTL": {expiringAfter(4 * time.Second), besideAReplica},
 		"beside a healthy standby": {
@@ -339,6 +351,47 @@ func TestAStopThatCostsNoMessageRaisesNoWarning(t *testing.T) {
 			w.WantLogged(0, mayHaveDropped)
 		})
 	}
+}
+
+func TestAPauseWarnsOfABacklogThatWasAlreadyOld(t *testing.T) {
+	runWithLimits(t, "it expires early in the pause", keepingDropped(expiringAfter(2*time.Minute)), nil, func(_ *testing.T, w *world.World) {
+		w.Handle(world.Always(world.Reply{Delay: 20 * time.Second}))
+		r := startSettled(w, "first")
+		w.Publish(world.IDs("order", 60)...)
+		time.Sleep(85 * time.Second)
+
+		r.SetPaused(true)
+		time.Sleep(4 * time.Minute)
+
+		w.Want("messages were dropped", countDropped(w) > 0, true)
+		w.Want("the warning", noticeNamed(r, "dropped").What, mayHaveDropped)
+	})
+}
+
+func TestTheRedriveAfterAStopLeavesOutWhatExpiredBeforeIt(t *testing.T) {
+	arguments := keepingDropped(expiringAfter(20 * time.Second))
+
+	runWithLimits(t, "as printed", arguments, []string{withManagement}, func(t *testing.T, w *world.World) {
+		w.Publish(world.IDs("stale", 3)...)
+		time.Sleep(5 * time.Minute)
+
+		r := startSettled(w, "first")
+		r.SetPaused(true)
+		time.Sleep(2 * time.Second)
+		w.Publish("order")
+		time.Sleep(45 * time.Second)
+		r.SetPaused(false)
+		time.Sleep(5 * time.Second)
+
+		printed := regexp.MustCompile(`run rabbitonce (redrive .*?)\. `).FindStringSubmatch(noticeNamed(r, "dropped").RemedyFor(world.Queue))
+		if printed == nil {
+			t.Fatal("the warning prints no redrive")
+		}
+		w.Want("the exit code", w.Command(strings.Fields(printed[1])...).Code, 0)
+		time.Sleep(5 * time.Second)
+
+		w.WantRequests("order #1 200")
+	})
 }
 
 func TestAnotherReplicaThatTakesNoMessagesDoesNotSilenceTheWarning(t *testing.T) {
