@@ -55,7 +55,7 @@ func (s Setup) For(result forward.Result) string {
 			"the service refuses them. If they are valid: " + hint
 	case s.HasWorked && result.Status == http.StatusForbidden && result.Outcome == forward.Fail:
 		return hint + ". If 403 is how the service refuses an invalid message, list it as a rejection and nowhere else, " +
-			"as in FORWARD_STATUS_REJECT=400,403,422"
+			"as in FORWARD_STATUS_REJECT=400,403,422. That replaces the list, so name all of your rejections"
 	default:
 		return hint
 	}
