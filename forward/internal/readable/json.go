@@ -15,11 +15,14 @@ const (
 
 var jsonStart = regexp.MustCompile(`^\s*[{\[]\s*[{"]`)
 
+// messageKey matches the end of a body up to a value in which handlers put their message.
+var messageKey = regexp.MustCompile(`(?i)"(?:message|error|detail)"\s*:\s*$`)
+
 // stackTrace finds, in a JSON string, the heading of Python's trace or a frame of Node, Java, .NET, PHP or Ruby.
 var stackTrace = regexp.MustCompile(`Traceback|\\n(?: +|\\t)at |\\n#\d+ |\.rb:\d+:in `)
 
 // ShortenStrings tries to bring a JSON body within size bytes, by removing the middle of its long strings. Other bodies
-// stay as they are. So does a first long string that ends within size bytes, which is likely a handler's message.
+// stay as they are. So does a handler's message, if it is the first long string and ends within size bytes.
 func ShortenStrings(body []byte, size int) []byte {
 	if len(body) <= size || !jsonStart.Match(body) {
 		return body
@@ -37,7 +40,7 @@ func ShortenStrings(body []byte, size int) []byte {
 	return short
 }
 
-// endOfMessage returns the position after the first long string, or 0 if that is a stack trace or breaks off.
+// endOfMessage returns the position after the first long string, or 0 if that is no message or breaks off.
 func endOfMessage(body []byte) int {
 	for position := 0; ; {
 		start, end, found := firstString(body[position:])
@@ -45,13 +48,14 @@ func endOfMessage(body []byte) int {
 			return 0
 		}
 
+		before := body[:position+start]
 		quoted := body[position+start : position+end]
 		position += end
 
 		switch {
 		case len(quoted) <= longString:
 			continue
-		case stackTrace.Match(quoted):
+		case !messageKey.Match(before) || stackTrace.Match(quoted):
 			return 0
 		default:
 			return position

@@ -15,6 +15,7 @@ func TestAHandlersLongMessageStaysWholeInItsDeadLetter(t *testing.T) {
 	stack := `"stack":"Error` + strings.Repeat(`\n    at save (orders.js:7)`, 60) + `"`
 	shortStack := `"stack":"Error` + strings.Repeat(`\n    at save (orders.js:7)`, 37) + `"`
 	traceback := `"debug":"Traceback` + strings.Repeat(`\n  File sale.py`, 55) + `"`
+	query := `"query":"` + strings.Repeat("select 1; ", 97) + `"`
 
 	for name, c := range map[string]struct {
 		settings   []string
@@ -25,6 +26,7 @@ func TestAHandlersLongMessageStaysWholeInItsDeadLetter(t *testing.T) {
 		"before a stack":          {nil, `{"message":"` + message + `",` + stack + `}`, message},
 		"from an application":     {[]string{"FORWARD_BODY=form:id={id}"}, `{"message":"` + message + `",` + frames(200) + `}`, message},
 		"after a short stack":     {nil, `{` + shortStack + `,"message":"` + message[:400] + `"}`, message[:400]},
+		"after a long query":      {nil, `{` + query + `,"error":"` + message[:400] + `"}`, message[:400]},
 		"after a short traceback": {nil, `{` + traceback + `,"message":"` + message[:400] + `"}`, message[:400]},
 	} {
 		world.RunCase(t, name, world.Options{Environ: c.settings}, func(_ *testing.T, w *world.World) {
