@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
@@ -126,7 +127,15 @@ type spelling struct {
 func spell(text []byte, contentType string) []spelling {
 	spellings := []spelling{{text, encoding.Nop}}
 
-	for _, charset := range []encoding.Encoding{declaredCharset(contentType), charmap.Windows1252} {
+	charsets := []encoding.Encoding{declaredCharset(contentType)}
+
+	// In Windows-1252, a text without any ASCII could match a part of a character in UTF-8.
+	hasASCII := slices.ContainsFunc(text, func(b byte) bool { return b < utf8.RuneSelf })
+	if hasASCII {
+		charsets = append(charsets, charmap.Windows1252)
+	}
+
+	for _, charset := range charsets {
 		if charset == nil {
 			continue
 		}

@@ -35,6 +35,7 @@ func TestFindInReturnsTheTextAndWhatFollows(t *testing.T) {
 		"Cyrillic":              {"windows-1251", "", "> \xf1\xe1\xee\xe9 \xff", "сбой", "сбой я"},
 		"Cyrillic, unlabeled":   {"", "", "> \xf1\xe1\xee\xe9", "сбой", ""},
 		"UTF-8, mislabeled":     {"windows-1251", "", "> сбой я", "сбой", "сбой я"},
+		"within a character":    {"utf-8", "", "שלום", "×", ""},
 		"UTF-16":                {"utf-16", "", ">\x00n\x00o\x00!\x00", "no", "no!"},
 		"deflate":               {"", "deflate", pack(t, "deflate", strings.Repeat("yes ", 99)+"failed!"), "failed", "failed!"},
 		"not compressed at all": {"", "gzip", "it failed!", "failed", "failed!"},
