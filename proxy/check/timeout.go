@@ -2,7 +2,9 @@ package check
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 )
 
 const longerTimeoutRemedy = "run check again with a longer --timeout"
@@ -30,7 +32,34 @@ func reportCutOff(ctx context.Context, subject findingSubject, findings []findin
 	}
 
 	deadline, _ := ctx.Deadline()
-	findings = slices.DeleteFunc(findings, func(f finding) bool { return !f.madeAt.Before(deadline) })
-	return append(findings, subject.fail("not all were checked: "+context.Cause(ctx).Error(),
-		"many queues or a busy broker take longer, so "+longerTimeoutRemedy))
+
+	var inTime []finding
+	var leftOut []string
+	for _, f := range findings {
+		if f.madeAt.Before(deadline) {
+			inTime = append(inTime, f)
+		} else {
+			leftOut = append(leftOut, f.Subject)
+		}
+	}
+
+	message := "not all were checked: " + context.Cause(ctx).Error() + describeLeftOut(slices.Compact(leftOut))
+	advice := "many queues or a busy broker take longer, so " + longerTimeoutRemedy + ". " +
+		"If the same are left out again, look at the broker's log and at what lies between it and this host"
+	return append(inTime, subject.fail(message, advice))
+}
+
+// describeLeftOut names the first few subjects, in a further sentence. It returns "" for none.
+func describeLeftOut(subjects []string) string {
+	const mostNamed = 3
+
+	if len(subjects) == 0 {
+		return ""
+	}
+
+	text := strings.Join(subjects[:min(len(subjects), mostNamed)], ", ")
+	if unnamed := len(subjects) - mostNamed; unnamed > 0 {
+		text += fmt.Sprintf(" and %d more", unnamed)
+	}
+	return ". Left out: " + text
 }
