@@ -73,7 +73,7 @@ func (a *api) resume(r *request) (any, error) {
 // describeRelease says what release_brake does to a brake, which is nil if it holds nothing.
 func describeRelease(brake *status.Brake) string {
 	if brake == nil {
-		return "the brake was not holding any messages in this replica"
+		return "the brake was not holding any messages in this replica. If it was on all the same, it is released for up to 15 minutes"
 	}
 	return "the brake is released in this replica: failures like the last one pass at full speed, " +
 		"until a message succeeds or for 15 minutes"

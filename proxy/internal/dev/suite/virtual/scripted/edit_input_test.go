@@ -132,6 +132,7 @@ func TestASampleLosesItsMarkAndAnotherEncodingIsNamed(t *testing.T) {
 
 			w.Want("the dry request", w.Requests()[0].Body, c.sent)
 			w.Want("check says that it left a mark out", strings.Contains(report, "byte order mark"), c.file != c.sent)
+			w.Want("so does preview", strings.Contains(preview.Stderr, "byte order mark"), c.file != c.sent)
 			w.Want("the preview", preview.Stdout, c.sent+"\n")
 			for _, output := range []string{report, preview.Stderr} {
 				if c.encoding == "" {
