@@ -124,16 +124,14 @@ func (b *Brake) NoteCheck(check Check) {
 
 // holdsBacklogLocked reports whether new messages grow older because of the brake.
 func (b *Brake) holdsBacklogLocked(check Check) bool {
-	if check.Relieved { // they wait for the other consumer, as they would without the brake
-		return false
-	}
-
 	holdsNewMessages := b.level == All || b.drops.ordered
 	if !holdsNewMessages {
 		return check.HasReady && !b.proven // until the first success, new messages get only a few slots
 	}
 
-	return check.HasReady || check.HasDeliveries
+	// Beside another consumer, the few deliveries that wait here are no reason to send all later ones. But a backlog
+	// counts all the same: it ages, and a replica that has just started only seems to be healthy.
+	return check.HasReady || check.HasDeliveries && !check.Relieved
 }
 
 // Lifetime returns how long a message may wait in the queue, as far as the brake knows, or policy.Never.

@@ -71,31 +71,3 @@ func TestABrokenReplicaThatJoinsAFullQueueLeavesItToTheHealthyOne(t *testing.T) 
 		wantBrakeHeld(w, 10)
 	})
 }
-
-func TestABacklogThatAHealthyReplicaTakesDoesNotCountTowardsTheTTL(t *testing.T) {
-	const ttl = 2 * time.Minute
-
-	world.Run(t, world.Options{Arguments: expiringAfter(ttl)}, func(_ *testing.T, w *world.World) {
-		breakOneReplica(w, "broken", 2*time.Second)
-		keepPublishing := func(prefix string, length time.Duration) {
-			const gap = 500 * time.Millisecond // as fast as the healthy replica works
-			for _, id := range world.IDs(prefix, int(length/gap)) {
-				w.Publish(id)
-				time.Sleep(gap)
-			}
-		}
-
-		healthy := w.Start("healthy")
-		time.Sleep(10 * time.Second)
-		w.Publish(world.IDs("backlog", 70)...)
-		w.Start("broken")
-		keepPublishing("before", ttl*2/3)
-
-		healthy.Stop()
-		keepPublishing("during", 5*time.Second)
-		w.Start("restarted")
-		keepPublishing("after", 10*time.Second)
-
-		wantBrakeHeld(w, 10)
-	})
-}
