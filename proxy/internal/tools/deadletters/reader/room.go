@@ -87,19 +87,19 @@ func (r *room) isFarFromLimit(size int64) bool {
 	return r.exceededLimit(r.ready+messagesPerCount, size) == ""
 }
 
-// count asks the broker how many messages are ready. It fails if the queue would drop any message.
+// count asks the broker how many messages are ready.
 func (r *room) count(ctx context.Context) error {
 	askedAt := time.Now()
 
-	ready, consumers, err := broker.CountQueueContext(ctx, r.conn, r.queue)
+	countCtx, cancel := context.WithTimeout(ctx, maxRoomWait)
+	defer cancel()
+
+	ready, _, err := broker.CountQueueContext(countCtx, r.conn, r.queue)
 	switch {
 	case ctx.Err() != nil:
 		return ErrInterrupted
 	case err != nil:
 		return fmt.Errorf("count the queue %s, which has a length limit: %w", r.queue, err)
-	case r.maxLength == 0 && consumers == 0:
-		return fmt.Errorf("the queue %s has max-length 0 and no consumer, so it would drop every message. "+
-			"The rest stay dead letters: start its consumer (resume the queue if it is paused), or raise the limit", r.queue)
 	}
 
 	r.ready = int64(ready)
@@ -113,6 +113,10 @@ func (r *room) count(ctx context.Context) error {
 func (p *Pass) waitForRoom(ctx context.Context, dead republish.DeadLetter) error {
 	if p.room == nil {
 		return nil
+	}
+
+	if p.room.maxLength == 0 { // no count shows whether a consumer is free
+		return fmt.Errorf("the queue %s has max-length 0, so it drops whatever no consumer takes at once: raise the limit", p.room.queue)
 	}
 
 	size := publishedSize(dead)

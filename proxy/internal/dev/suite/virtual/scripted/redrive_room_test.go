@@ -182,20 +182,18 @@ func TestADeadLetterAboveTheByteLimitStaysAndBlocksNoOther(t *testing.T) {
 	}
 }
 
-func TestAQueueOfLengthZeroTakesDeadLettersOnlyForAConsumer(t *testing.T) {
+func TestAQueueOfLengthZeroGetsNoDeadLetters(t *testing.T) {
 	world.Run(t, limitedTo(0), func(t *testing.T, w *world.World) {
 		w.Declare(world.DeadLetterQueue, nil)
 		all := fillDeadLetterQueue(w, 5)
 
+		w.Start("first")
+		time.Sleep(5 * time.Second)
+
 		result := w.Command("redrive", world.Queue)
-		w.Want("the exit code without a consumer", result.Code, 1)
-		must.Contain(t, result.Stderr, "max-length 0", "no consumer")
+		w.Want("the exit code", result.Code, 1)
+		must.Contain(t, result.Stderr, "max-length 0", "raise the limit")
 		w.Want("it did not wait", w.Elapsed() < time.Minute, true)
 		w.WantQueue(world.DeadLetterQueue, len(all), 0)
-
-		startSettled(w, "first")
-		w.Want("the exit code", w.Command("redrive", world.Queue).Code, 0)
-		time.Sleep(time.Minute)
-		w.WantOnce(all...)
 	})
 }
