@@ -62,18 +62,18 @@ func (s *Snapshot) adviseRecovering(found *drops.Finding) remedy.Text {
 	r := found.Retention
 	const republish = "have the publishers send that time's messages again, with the same IDs. " +
 		"To keep such messages in future, give the queue a dead-letter exchange: `rabbitonce check` says how."
+	const earlierStops = " To include earlier stops, move --since back."
 
 	switch r.Kept {
 	case policy.No:
 		return "When the queue is consumed again, " + republish
 	case policy.Unknown:
 		return "Look for a policy with a dead-letter exchange: " + s.rabbitmqctl("list_policies") + ". " +
-			"If the queue has one, run " + redriveDropped(found, "NAME") + " with the name of the queue behind it. " +
-			"Otherwise " + republish
+			"If the queue has one, run " + redriveDropped(found, "NAME") + " with the name of the queue behind it." + earlierStops +
+			" If it has none, " + republish
 	}
 
-	const options = " If there are many, add a --rate that the service keeps up with, or the broker drops them again. " +
-		"To include earlier stops, move --since back."
+	const options = " If there are many, add a --rate that the service keeps up with, or the broker drops them again." + earlierStops
 	if len(r.KeptIn) == 1 {
 		return "When the queue is consumed again, run " + redriveDropped(found, r.KeptIn[0]) + "." + options
 	}
