@@ -49,11 +49,25 @@ func TestAnInterruptEndsACountThatHangs(t *testing.T) {
 		o := newOperator(t, w, "laptop")
 		names := o.names()
 
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
 		_, err := o.Retry(ctx, names, 1, func(deadletters.Progress) { w.Broker.HangCounts(world.Queue, true) })
 
 		must.Equal(t, "the error", deadletters.ErrInterrupted.Error(), fmt.Sprint(err))
+		putBack, _ := w.Broker.Count(world.Queue)
+		w.WantQueue(world.DeadLetterQueue, 10-putBack, 0)
+	})
+}
+
+func TestACountThatHangsEndsByItself(t *testing.T) {
+	world.Run(t, distantLimit, func(t *testing.T, w *world.World) {
+		fill(w, "quorum", 10, "")
+		o := newOperator(t, w, "laptop")
+		names := o.names()
+
+		_, err := o.Retry(t.Context(), names, 1, func(deadletters.Progress) { w.Broker.HangCounts(world.Queue, true) })
+
+		must.Contain(t, fmt.Sprint(err), "count the queue", "has not answered for a minute")
 		putBack, _ := w.Broker.Count(world.Queue)
 		w.WantQueue(world.DeadLetterQueue, 10-putBack, 0)
 	})

@@ -91,7 +91,7 @@ func (r *room) isFarFromLimit(size int64) bool {
 func (r *room) count(ctx context.Context) error {
 	askedAt := time.Now()
 
-	countCtx, cancel := context.WithTimeout(ctx, maxRoomWait)
+	countCtx, cancel := context.WithTimeoutCause(ctx, maxRoomWait, errors.New("the broker has not answered for a minute"))
 	defer cancel()
 
 	ready, _, err := broker.CountQueueContext(countCtx, r.conn, r.queue)
