@@ -70,7 +70,7 @@ func (s *Snapshot) adviseRecovering(found *drops.Finding) remedy.Text {
 	case policy.Unknown:
 		return "Look for a policy with a dead-letter exchange: " + s.rabbitmqctl("list_policies") + ". " +
 			"If the queue has one, run " + redriveDropped(found, "NAME") + " with the name of the queue behind it." + earlierStops +
-			" If it has none, " + republish
+			" If the queue has no such policy, " + republish
 	}
 
 	const options = " If there are many, add a --rate that the service keeps up with, or the broker drops them again." + earlierStops
