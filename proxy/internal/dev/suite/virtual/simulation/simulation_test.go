@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -96,8 +97,14 @@ func replay(t *testing.T, s *schedule) {
 func runSchedule(t *testing.T, s *schedule, loud bool, total *tally) bool {
 	seed := s.seed
 	var result simResult
-	watchdog := time.AfterFunc(2*time.Minute, func() { panic(fmt.Sprintf("schedule %d stands still", seed)) })
+
+	const hangsAfter = 10 * time.Minute // a schedule computes for a second at most, but may get a hundredth of a core
+	watchdog := time.AfterFunc(hangsAfter, func() {
+		debug.SetTraceback("all")
+		panic(fmt.Sprintf("schedule %d stands still", seed))
+	})
 	defer watchdog.Stop()
+
 	func() {
 		defer func() {
 			if p := recover(); p != nil {
