@@ -10,6 +10,7 @@ import (
 	_ "time/tzdata" // for a machine without zones
 
 	"rabbitonce/proxy/internal/dev/kit/must"
+	"rabbitonce/proxy/internal/tools/charset"
 )
 
 // previewOf runs preview on a message. Nothing is at the settings' addresses.
@@ -39,7 +40,7 @@ func TestPreviewPrintsTheBodyWithItsPropertiesAndListsNulls(t *testing.T) {
 	flags := strings.Fields("--message-id m --correlation-id c --type t --routing-key k --header a=1=2 --header b:3")
 
 	code, body, notes := previewOf(t, "\ufeff{\"id\":\"order-1\"}\r\n", settings, flags...)
-	must.Equal(t, "the notes", "null at /7/a~1b\n", notes)
+	must.Equal(t, "the notes", "the sample"+charset.MarkLeftOut+"\nnull at /7/a~1b\n", notes)
 	must.Equal(t, "the body", `["roceec7931b113039f84b69bc9","order-1","m","c","t","k",{"a":"1=2","b":"3"},{"a/b":null}]`, body)
 	must.Equal(t, "the exit code", ExitOK, code)
 
