@@ -60,7 +60,12 @@ func pauseLane(name string, queues []string) lane {
 
 // pauseAllReplicas pauses a queue for a while. Other faults may make the command fail, before or after its write.
 func (s *stage) pauseAllReplicas(queue string, draw *rand.Rand) error {
-	succeeded, output, err := s.operate("pause", queue, "--all-replicas", "--wait", "--timeout", "20s")
+	pause := []string{"pause", queue, "--all-replicas", "--wait", "--timeout", "20s"}
+	if s.mix.ttl > 0 { // the command warns of the TTL, and refuses
+		pause = append(pause, "--force")
+	}
+
+	succeeded, output, err := s.operate(pause...)
 	if err != nil {
 		return err
 	}
