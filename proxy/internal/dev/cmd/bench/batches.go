@@ -21,14 +21,14 @@ func batchScenarios() []scenario {
 	return []scenario{
 		{
 			name: "batch-php", about: "batches of 100 against single requests: php-fpm takes 10 ms a request, concurrency 4", maxRounds: 5,
-			programs: both, columns: usual, bounds: []bound{atLeast(speed, 8).over(programSingly)},
+			programs: both, columns: throughput, bounds: []bound{atLeast(speed, 8).over(programSingly)},
 			steps: one(func(l *load) {
 				l.php, l.service, l.messages, l.concurrency, l.prefetch = true, 10*time.Millisecond, 6_000, 4, 16
 			}),
 		},
 		{
 			name: "batch-instant", about: "batches of 100 at concurrency 4 against single requests at 64: a service that answers at once",
-			programs: []program{programFloor, programSingly, programRabbitonce}, steps: one(func(*load) {}), columns: usual,
+			programs: []program{programFloor, programSingly, programRabbitonce}, steps: one(func(*load) {}), columns: throughput,
 			bounds: []bound{
 				atLeast(speed, 1).over(programSingly), atMost(cost, 1).over(programSingly),
 				atLeast(speed, 0.7).over(programFloor), atMost(cost, 1.4).over(programFloor),

@@ -1,8 +1,8 @@
 // Command bench measures the throughput, latency, CPU and memory of rabbitonce.
 //
 // Run it with `make bench`. docs/5-reference/performance.md has the latest results and explains them. Absolute figures vary by machine,
-// so two reference consumers run alongside: the baseline has no deduplication, and the floor has the cheapest possible
-// deduplication, without error handling.
+// so three reference consumers run alongside, none with error handling. The baseline has no deduplication, the usual
+// consumer has the one that a team would write, and the floor has the cheapest possible.
 //
 // # A run
 //
@@ -14,7 +14,7 @@
 //
 //   - scenario.go lists the scenarios and their bounds. sweep.go runs one, alternating the consumers.
 //   - run.go, latency.go and idle.go are the three kinds of run.
-//   - baseline.go and floor.go are the reference consumers, which run as subcommands of this executable.
+//   - baseline.go, usual.go and floor.go are the reference consumers, which run as subcommands of this executable.
 //   - service.go is a hand-written HTTP server, because net/http would use most of a small machine's CPU.
 //   - batches.go has the scenarios with batches, and php.go a service in php-fpm.
 //   - calls.go measures the round trip of a call, beside a baseline that replies.

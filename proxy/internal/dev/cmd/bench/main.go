@@ -21,18 +21,19 @@ const (
 	exitInterrupted = 130
 )
 
-// The arguments with which this executable is a yardstick instead of the benchmark.
-const (
-	baselineCommand = "baseline"
-	floorCommand    = "floor"
-)
+// yardsticks are the consumers that this executable is instead of the benchmark, if one's name is its only argument.
+var yardsticks = map[program]func(consumerConfig) error{
+	programBaseline: baseline,
+	programUsual:    usual,
+	programFloor:    floor,
+}
 
 func main() { os.Exit(command(os.Args[1:], os.Getenv, os.Stdout, os.Stderr)) }
 
 // command runs the benchmark or a yardstick, and returns the exit code.
 func command(args []string, getenv func(string) string, out, complaints io.Writer) int {
-	if len(args) == 1 && (args[0] == baselineCommand || args[0] == floorCommand) {
-		return yardstick(args[0], getenv, complaints)
+	if len(args) == 1 && yardsticks[program(args[0])] != nil {
+		return yardstick(program(args[0]), getenv, complaints)
 	}
 	o, err := parseOptions(args, getenv, complaints)
 	switch {
@@ -67,12 +68,10 @@ func command(args []string, getenv func(string) string, out, complaints io.Write
 }
 
 // yardstick runs one until it is killed: an end of its own is a failure.
-func yardstick(name string, getenv func(string) string, complaints io.Writer) int {
+func yardstick(name program, getenv func(string) string, complaints io.Writer) int {
 	cfg, err := consumerConfigFrom(getenv)
-	if err == nil && name == baselineCommand {
-		err = baseline(cfg)
-	} else if err == nil {
-		err = floor(cfg)
+	if err == nil {
+		err = yardsticks[name](cfg)
 	}
 	_, _ = fmt.Fprintf(complaints, "%s: %v\n", name, err)
 	return exitFailed

@@ -25,9 +25,10 @@ func TestArguments(t *testing.T) {
 		{"unknown flag", []string{"-fast"}, exitUsage, "not defined: -fast"},
 		{"stray argument", []string{"standard"}, exitUsage, `argument "standard" is not known`},
 		{"no rounds", []string{"-rounds", "0"}, exitUsage, "at least one"},
-		{"no such scenario", []string{"-scenario", "dup"}, exitUsage, "only standard, defaults, dups"},
+		{"no such scenario", []string{"-scenario", "dup"}, exitUsage, "only standard, defaults, service-5ms, dups"},
 		{"broken pattern", []string{"-scenario", "("}, exitUsage, "-scenario: error parsing regexp"},
 		{"baseline without settings", []string{"baseline"}, exitFailed, "FORWARD_URL are required"},
+		{"usual consumer without settings", []string{"usual"}, exitFailed, "FORWARD_URL are required"},
 		{"floor without settings", []string{"floor"}, exitFailed, `FORWARD_CONCURRENCY is ""`},
 	} {
 		t.Run(c.name, func(t *testing.T) {

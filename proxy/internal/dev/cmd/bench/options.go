@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -45,7 +46,8 @@ func parseOptions(args []string, getenv func(string) string, complaints io.Write
 		return options{}, err
 	}
 	if flags.NArg() > 0 {
-		return options{}, fmt.Errorf("argument %q is not known: only flags are, or %s or %s alone", flags.Arg(0), baselineCommand, floorCommand)
+		return options{}, fmt.Errorf("argument %q is not known: only flags are, or one of %v alone",
+			flags.Arg(0), slices.Sorted(maps.Keys(yardsticks)))
 	}
 	if o.rounds < 1 {
 		return options{}, fmt.Errorf("-rounds %d: at least one", o.rounds)

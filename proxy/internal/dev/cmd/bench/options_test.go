@@ -23,7 +23,7 @@ func TestScenariosAreChosenByWholeName(t *testing.T) {
 		"growth-(d|s).*":  {"growth-size", "growth-dups"},
 		"(dups|standard)": {"standard", "dups"},
 		".*":              names(allScenarios()),
-		"":                {"standard", "defaults", "dups", "classic", "slow-service", "latency", "idle", "start"},
+		"":                {"standard", "defaults", "service-5ms", "dups", "classic", "slow-service", "latency", "idle", "start"},
 	} {
 		o, err := parseOptions([]string{"-scenario", pattern}, noEnvironment, io.Discard)
 		must.Succeed(t, err)

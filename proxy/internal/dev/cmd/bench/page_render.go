@@ -15,6 +15,9 @@ func generated(all []outcome) string {
 		for _, m := range t.measures {
 			header = append(header, m.title())
 		}
+		if t.compared {
+			header = append(header, "rabbitonce's speed beside it")
+		}
 		var rows [][]string
 		for _, row := range t.rows {
 			if o, f := row.find(all); f != nil {
@@ -54,7 +57,21 @@ func (t pageTable) cells(row pageRow, o outcome, own figures) []string {
 			cells = append(cells, m.format(own[m]))
 		}
 	}
+	if t.compared {
+		cells = append(cells, row.speedRatio(o))
+	}
 	return append(cells, runsText(o.Rounds), "`"+o.Name+"`")
+}
+
+// speedRatio is the speed of rabbitonce divided by that of the row's program. It is empty in rabbitonce's own row.
+func (r pageRow) speedRatio(o outcome) string {
+	if r.program == programRabbitonce {
+		return ""
+	}
+
+	ours := o.figuresOf(r.step, programRabbitonce)[speed]
+	theirs := o.figuresOf(r.step, r.program)[speed]
+	return fmt.Sprintf("× %.2f", ours/theirs)
 }
 
 func runsText(rounds int) string {

@@ -6,6 +6,7 @@ type pageTable struct {
 	about    string
 	measures []measure
 	relative bool // each figure is divided by that of the scenario's control
+	compared bool // the rows of other consumers also say how fast rabbitonce is beside them
 	rows     []pageRow
 }
 
@@ -21,7 +22,6 @@ var controls = map[string]struct {
 	step    string
 	program program
 }{
-	"standard":      {"", programRabbitonce},
 	"stores":        {"Redis", programRabbitonce},
 	"template":      {"", programRaw},
 	"jq":            {"", programRaw},
@@ -31,12 +31,30 @@ var controls = map[string]struct {
 var pageTables = []pageTable{
 	{
 		title:    "Speed and memory",
-		about:    "The *standard load* uses Redis, with `FORWARD_CONCURRENCY=64` and `PREFETCH=512`.",
+		about:    "The default settings have a concurrency of 4. The *standard load* has `FORWARD_CONCURRENCY=64` and `PREFETCH=512`.",
 		measures: []measure{speed, cost, peak},
+		compared: true,
 		rows: []pageRow{
-			{"the standard load", "standard", "", programRabbitonce},
-			{"the default settings, with a concurrency of 4", "defaults", "", programRabbitonce},
-			{"a plain Go consumer without deduplication, with a concurrency of 4", "defaults", "", programBaseline},
+			{"the default settings: rabbitonce", "defaults", "", programRabbitonce},
+			{"the usual consumer", "defaults", "", programUsual},
+			{"the plain consumer", "defaults", "", programBaseline},
+			{"the standard load: rabbitonce", "standard", "", programRabbitonce},
+			{"the usual consumer", "standard", "", programUsual},
+			{"the plain consumer", "standard", "", programBaseline},
+		},
+	},
+	{
+		title:    "A service that needs 5 ms",
+		about:    "The service's own limit is 800 messages a second at a concurrency of 4, and 12,800 at 64.",
+		measures: []measure{speed, limitShare},
+		compared: true,
+		rows: []pageRow{
+			{"the default settings: rabbitonce", "service-5ms", "defaults", programRabbitonce},
+			{"the usual consumer", "service-5ms", "defaults", programUsual},
+			{"the plain consumer", "service-5ms", "defaults", programBaseline},
+			{"the standard load: rabbitonce", "service-5ms", "concurrency 64", programRabbitonce},
+			{"the usual consumer", "service-5ms", "concurrency 64", programUsual},
+			{"the plain consumer", "service-5ms", "concurrency 64", programBaseline},
 		},
 	},
 	{
@@ -51,7 +69,6 @@ var pageTables = []pageTable{
 			{"a JSON template", "template", "", programRabbitonce},
 			{"a jq program", "jq", "", programRabbitonce},
 			{"batches of 100, with a concurrency of 4", "batch-instant", "", programRabbitonce},
-			{"a plain Go consumer in place of rabbitonce", "standard", "", programBaseline},
 		},
 	},
 	{
@@ -75,7 +92,7 @@ var pageTables = []pageTable{
 			{"from publishing to the POST, at 500 a second, while PostgreSQL removes expired records", "cleaning", "PostgreSQL", programRabbitonce},
 			{"from an outbox row's commit to its deletion", "outbox", "no delayed rows", programRabbitonce},
 			{"a call and its reply, with direct reply-to", "call", "direct", programRabbitonce},
-			{"the same with a plain Go consumer", "call", "direct", programBaseline},
+			{"the same with the plain consumer", "call", "direct", programBaseline},
 		},
 	},
 	{

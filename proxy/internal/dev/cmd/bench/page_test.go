@@ -61,7 +61,9 @@ func TestRecordKeepsOtherScenarios(t *testing.T) {
 	must.Succeed(t, err)
 	must.Contain(t, string(text),
 		"# Benchmarks\n\n"+generatedBegin, generatedEnd+"\n\nThe end.\n", "on 64 cores", "on 2 cores, a CPU",
-		"| the standard load | 1,200 | 1200.0 | 1200.0 | a single run | `standard` |",
+		"| the standard load: rabbitonce | 1,300 | 1300.0 | 1300.0 |  | a single run | `standard` |",
+		"| the usual consumer | 1,100 | 1100.0 | 1100.0 | × 1.18 | a single run | `standard` |",
+		"| the plain consumer | 2,000 | 2000.0 | × 1.15 | median of 3 | `service-5ms` |",
 		"| MariaDB | × 3.00 | × 3.00 | × 3.00 | median of 3 |", "| a jq program | × 1.10 |", "| an empty queue | 1000.0 | 1000.0 |")
 	must.Omit(t, string(text), "Inf", "NaN", "| 0") // a row without its control, or without a figure
 	must.Omit(t, string(text), "\nold\n", "broken", "growth-records")

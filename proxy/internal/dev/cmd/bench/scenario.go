@@ -14,6 +14,7 @@ type program string
 
 const (
 	programBaseline   program = "baseline"
+	programUsual      program = "usual"
 	programFloor      program = "floor"
 	programRabbitonce program = "rabbitonce"
 	programSingly     program = "singly"   // rabbitonce without the load's batches
@@ -110,14 +111,15 @@ func (l load) with(change func(*load)) load {
 
 // The programs of a scenario, in the order in which they run.
 var (
-	alone = []program{programRabbitonce}
-	pair  = []program{programBaseline, programRabbitonce}
-	trio  = []program{programBaseline, programFloor, programRabbitonce}
+	alone    = []program{programRabbitonce}
+	pair     = []program{programBaseline, programRabbitonce}
+	trio     = []program{programBaseline, programFloor, programRabbitonce}
+	everyone = []program{programBaseline, programUsual, programFloor, programRabbitonce}
 )
 
 var (
-	usual     = []measure{speed, cost, machineCost, peak}
-	latencies = []measure{medianLatency, tailLatency, cost, peak}
+	throughput = []measure{speed, cost, machineCost, peak}
+	latencies  = []measure{medianLatency, tailLatency, cost, peak}
 )
 
 // allScenarios are those with bounds, and then those that show how cost grows.
@@ -131,32 +133,35 @@ func boundedScenarios() []scenario {
 	return []scenario{
 		{
 			name: "standard", about: "1 KiB, quorum queue, concurrency 64, prefetch 512", quick: true,
-			programs: trio, steps: one(standard()), columns: usual, bounds: loadBounds(),
+			programs: everyone, steps: one(standard()), columns: throughput, bounds: loadBounds(),
 		},
 		{
 			name: "defaults", about: "the same with the default settings: concurrency 4, prefetch 16", quick: true,
-			programs: pair, columns: usual,
+			programs: []program{programBaseline, programUsual, programRabbitonce}, columns: throughput,
 			steps: one(standard().with(func(l *load) { l.messages, l.concurrency, l.prefetch = 20_000, 4, 16 })),
 		},
+		quickServiceScenario(),
 		{
 			name: "dups", about: "the same with 30% duplicates, each published 1,000 messages after its original", quick: true, maxRounds: 3,
-			programs: trio, steps: one(standard().with(func(l *load) { l.copies = 30 })), columns: usual, bounds: noWorse(),
+			programs: trio, steps: one(standard().with(func(l *load) { l.copies = 30 })), columns: throughput, bounds: noWorse(),
 		},
 		{
 			name: "small-prefetch", about: "the same with concurrency 10 and the prefetch that is its default, 40",
-			programs: trio, steps: one(standard().with(func(l *load) { l.concurrency, l.prefetch = 10, 40 })), columns: usual, bounds: noWorse(),
+			programs: trio, steps: one(standard().with(func(l *load) { l.concurrency, l.prefetch = 10, 40 })),
+			columns: throughput, bounds: noWorse(),
 		},
 		{
 			name: "small-bodies", about: "the same with bodies of 64 bytes",
-			programs: trio, steps: one(standard().with(func(l *load) { l.size = 64 })), columns: usual, bounds: noWorse(),
+			programs: trio, steps: one(standard().with(func(l *load) { l.size = 64 })), columns: throughput, bounds: noWorse(),
 		},
 		{
 			name: "large-bodies", about: "the same with bodies of 64 KiB, 5,000 messages",
-			programs: trio, steps: one(standard().with(func(l *load) { l.size, l.messages = 64<<10, 5_000 })), columns: usual, bounds: noWorse(),
+			programs: trio, steps: one(standard().with(func(l *load) { l.size, l.messages = 64<<10, 5_000 })),
+			columns: throughput, bounds: noWorse(),
 		},
 		{
 			name: "classic", about: "the same with a classic queue", quick: true, maxRounds: 3,
-			programs: pair, steps: one(standard().with(func(l *load) { l.classic = true })), columns: usual,
+			programs: pair, steps: one(standard().with(func(l *load) { l.classic = true })), columns: throughput,
 			bounds: noWorse(),
 		},
 		{
@@ -216,6 +221,18 @@ func boundedScenarios() []scenario {
 	}
 }
 
+// quickServiceScenario has a service as quick as real ones get. Each moment that a slot stands empty shows in its speed.
+func quickServiceScenario() scenario {
+	wide := standard().with(func(l *load) { l.service = 5 * time.Millisecond })
+	narrow := wide.with(func(l *load) { l.messages, l.concurrency, l.prefetch = 2_500, 4, 16 })
+
+	return scenario{
+		name: "service-5ms", about: "a service that takes 5 ms: at most 800 a second with the defaults, and 12,800 with concurrency 64",
+		quick: true, programs: everyone, columns: []measure{speed, limitShare, serviceTime, cost, peak},
+		steps: []step{{label: "defaults", load: narrow}, {label: "concurrency 64", load: wide}},
+	}
+}
+
 // noWorse are those of other loads.
 func noWorse() []bound {
 	return []bound{atLeast(speed, 1).over(programBaseline), atMost(cost, 1).over(programBaseline)}
@@ -233,7 +250,7 @@ func growthScenarios() []scenario {
 	return []scenario{
 		{
 			name: "growth-concurrency", about: "requests at once, with a prefetch of 8 times as many",
-			programs: pair, columns: usual,
+			programs: pair, columns: throughput,
 			steps: steps([]int{1, 4, 16, 64, 256}, strconv.Itoa, func(n int, l *load) {
 				l.concurrency, l.prefetch = n, 8*n
 				l.messages = min(l.messages, 5_000*n) // one at a time is slow
@@ -241,12 +258,12 @@ func growthScenarios() []scenario {
 		},
 		{
 			name: "growth-prefetch", about: "prefetch, with concurrency 64",
-			programs: pair, columns: usual,
+			programs: pair, columns: throughput,
 			steps: steps([]int{64, 128, 256, 512, 960}, strconv.Itoa, func(n int, l *load) { l.prefetch = n }),
 		},
 		{
 			name: "growth-size", about: "bytes of a body",
-			programs: pair, columns: usual,
+			programs: pair, columns: throughput,
 			steps: steps([]int{64, 256, 1 << 10, 4 << 10, 16 << 10, 64 << 10}, bytesText, func(n int, l *load) {
 				l.size = n
 				l.messages = min(l.messages, 320<<20/n) // no more than fits any disk
@@ -254,27 +271,27 @@ func growthScenarios() []scenario {
 		},
 		{
 			name: "growth-dups", about: "duplicates, per cent of the messages; speed and cost count every delivery",
-			programs: pair, columns: usual,
+			programs: pair, columns: throughput,
 			steps: steps([]int{0, 15, 30, 45, 60}, percentText, func(n int, l *load) { l.copies = n }),
 		},
 		{
 			name: "growth-replicas", about: "processes on one queue; cost is that of all, memory that of the largest", maxRounds: 3,
-			programs: alone, columns: usual,
+			programs: alone, columns: throughput,
 			steps: steps([]int{1, 2, 3, 4}, strconv.Itoa, func(n int, l *load) { l.replicas = n }),
 		},
 		{
 			name: "growth-records", about: "records that Redis holds beforehand", maxRounds: 3,
-			programs: alone, columns: usual,
+			programs: alone, columns: throughput,
 			steps: steps([]int{0, 1_000_000}, countText, func(n int, l *load) { l.records = n }),
 		},
 		{
 			name: "growth-queues", about: "queues that share the messages, with the default concurrency and prefetch", maxRounds: 3,
-			programs: alone, columns: usual,
+			programs: alone, columns: throughput,
 			steps: steps([]int{1, 20, 200}, strconv.Itoa, func(n int, l *load) { l.queues, l.concurrency, l.prefetch = n, 4, 16 }),
 		},
 		{
 			name: "growth-cores", about: "GOMAXPROCS of the process",
-			programs: alone, columns: usual,
+			programs: alone, columns: throughput,
 			steps: steps([]int{1, 2, 4}, strconv.Itoa, func(n int, l *load) { l.env = map[string]string{"GOMAXPROCS": strconv.Itoa(n)} }),
 		},
 	}

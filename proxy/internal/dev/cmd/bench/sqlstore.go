@@ -26,7 +26,7 @@ func storeScenarios() []scenario {
 	return []scenario{
 		{
 			name: "stores", about: "the standard load on each store; the databases sync every commit", maxRounds: 3,
-			programs: alone, columns: usual, bounds: []bound{atLeast(speed, 2_000)},
+			programs: alone, columns: throughput, bounds: []bound{atLeast(speed, 2_000)},
 			steps: []step{
 				on("Redis", standard(), sqlLoad{}),
 				on("PostgreSQL", standard(), sqlLoad{dialect: testkit.PostgreSQL}),

@@ -6,7 +6,7 @@ const bodyTemplate = `json:{"title":{json:/messageId},"content":"{json:/pad} <!-
 func templateScenario() scenario {
 	return scenario{
 		name: "template", about: "the standard load with and without a JSON template of two fields and the mark",
-		programs: []program{programRaw, programRabbitonce}, columns: usual,
+		programs: []program{programRaw, programRabbitonce}, columns: throughput,
 		steps:  []step{{load: standard().with(func(l *load) { l.template = bodyTemplate })}},
 		bounds: []bound{atMost(cost, 1.1).over(programRaw), atLeast(speed, 0.9).over(programRaw)},
 	}
@@ -18,7 +18,7 @@ const bodyProgram = `jq:{title: .messageId, content: "\(.pad) <!-- \($mark) -->"
 func jqScenario() scenario {
 	return scenario{
 		name: "jq", about: "the standard load with and without a jq program of two fields and the mark",
-		programs: []program{programRaw, programRabbitonce}, columns: usual,
+		programs: []program{programRaw, programRabbitonce}, columns: throughput,
 		steps:  []step{{load: standard().with(func(l *load) { l.template = bodyProgram })}},
 		bounds: []bound{atLeast(speed, 0.6).over(programRaw)},
 	}
