@@ -93,7 +93,9 @@ func (c *checker) couldNotRecord(s *story, process string, sent, ended time.Time
 	if at.Sub(ended) > s.queue.Lease-time.Second && c.trouble.laggedPast(process, s.queue.Lease-time.Second, ended, ended.Add(s.queue.Lease)) {
 		return true
 	}
-	wentSilent := at.Sub(ended) > s.queue.Lease-time.Second && c.trouble.storeAway(process, 0, sent, ended)
+
+	writeArrives := ended.Add(storeSlack)
+	wentSilent := at.Sub(ended) > s.queue.Lease-time.Second && c.trouble.storeAway(process, 0, sent, writeArrives)
 	return (!killed || wentSilent) && c.trouble.storeAway(process, 0, at.Add(-lastWords), at)
 }
 

@@ -127,9 +127,14 @@ send 40 e 1 40 41 200 worked
 		}},
 		{"the store had fallen silent, and the process was killed before it was reached again", swap(t, unrecorded, "60 killed", "46.9 killed") + "fault outage store e 40.5 44 0", []Remark{UnrecordedStore}, []forgery{
 			{"it could have been reached", "", "40.5 44 0", "40.5 43.8 0", []Rule{Unrecorded}},
-			{"it was there when the work was done", "", "40.5 44 0", "41.01 44 0", []Rule{Unrecorded}},
 			{"there was no ack yet", "", "0 46.9 killed", "0 44.9 killed", []Rule{Unrecorded}},
 		}},
+		{
+			"the store fell silent while the success was on its way",
+			swap(t, unrecorded, "60 killed", "46.9 killed") + "fault outage store e 41.05 44 0",
+			[]Remark{UnrecordedStore},
+			[]forgery{{"the success had arrived", "", "41.05 44 0", "41.06 44 0", []Rule{Unrecorded}}},
+		},
 		{"the second of two did it", "process e 0 60 killed\n= retry/x\npub 40\nsend 40 c 1 40 40.1 0 worked\nsend 50 e 2 flagged 50 50.1 200 worked\nfault outage store e 51 55 0", []Remark{UnrecordedStore}, nil},
 		{"another asked, and the store was away until it was killed", "process e 42 70 killed\n= lookup/x\npub 40\nsend 40 c 1 40 41 0 worked\nclaim 50 2 B unknown\nfault outage store e 50.5 56 0", []Remark{UnrecordedStore}, []forgery{
 			{"nobody asked", "", "claim 50 2 B unknown\n", "", []Rule{Unrecorded}},
