@@ -230,6 +230,12 @@ func quickServiceScenario() scenario {
 		name: "service-5ms", about: "a service that takes 5 ms: at most 800 a second with the defaults, and 12,800 with concurrency 64",
 		quick: true, programs: everyone, columns: []measure{speed, limitShare, serviceTime, cost, peak},
 		steps: []step{{label: "defaults", load: narrow}, {label: "concurrency 64", load: wide}},
+		bounds: []bound{
+			atLeast(speed, 1).over(programUsual),
+			atLeast(speed, 0.95).over(programBaseline),
+			atLeast(speed, 0.9).over(programFloor).in("defaults"),
+			atLeast(speed, 0.6).over(programFloor).in("concurrency 64"),
+		},
 	}
 }
 
