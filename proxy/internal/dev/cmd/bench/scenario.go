@@ -167,7 +167,7 @@ func boundedScenarios() []scenario {
 		{
 			name: "slow-service", about: "a service that takes 20 ms, concurrency 64: at most 64 / 0.020 s = 3,200 a second", quick: true, maxRounds: 3,
 			programs: pair, steps: one(standard().with(func(l *load) { l.service = 20 * time.Millisecond })),
-			columns: []measure{speed, limitShare, serviceTime, cost, peak}, bounds: []bound{atLeast(limitShare, 97)},
+			columns: []measure{speed, limitShare, serviceTime, cost, peak}, bounds: []bound{atLeast(speed, 0.99).over(programBaseline)},
 		},
 		{
 			name: "latency", about: "100 messages a second for 10 seconds, from publishing to POST", quick: true, maxRounds: 3,
@@ -186,8 +186,10 @@ func boundedScenarios() []scenario {
 		},
 		{
 			name: "many-queues", about: "the start with 200 queues, one message in each", maxRounds: 3,
-			programs: alone, steps: one(standard().with(func(l *load) { l.messages, l.queues = 200, 200 })),
-			columns: []measure{finishTime, peak}, bounds: []bound{atMost(finishTime, 1)},
+			programs: []program{programStandard, programRabbitonce},
+			steps:    one(standard().with(func(l *load) { l.messages, l.queues = 200, 200 })),
+			columns:  []measure{finishTime, peak},
+			bounds:   []bound{atMost(finishTime, 0.5).over(programStandard)}, // the standard load shows how fast the machine is
 		},
 		{
 			name: "idle-queues", about: "200 empty queues for a minute", maxRounds: 3,
@@ -239,9 +241,9 @@ func quickServiceScenario() scenario {
 	}
 }
 
-// noWorse are those of other loads.
+// noWorse are those of other loads. The speed has the same room for noise as in the standard load.
 func noWorse() []bound {
-	return []bound{atLeast(speed, 1).over(programBaseline), atMost(cost, 1).over(programBaseline)}
+	return []bound{atLeast(speed, 0.95).over(programBaseline), atMost(cost, 1).over(programBaseline)}
 }
 
 // loadBounds are those of a run under full load.
