@@ -16,7 +16,7 @@ func TestTheManualStatesWhatSlowTestsShow(t *testing.T) {
 		terms         []string
 	}{
 		"MemoryOfManyQueues": {
-			"docs/5-reference/sizing.md", "## Memory", []string{"35 MB", "0.35 MB", "16 KB"},
+			"docs/5-reference/sizing.md", "## Memory", []string{"40 MB", "0.35 MB", "16 KB"},
 		},
 		"AConsumersRetryCountIsKept": {
 			"docs/2-adopt/migration-cases.md", "", []string{"x-death", "x-rabbitonce-parked-x-death"},
