@@ -138,7 +138,8 @@ func boundedScenarios() []scenario {
 		{
 			name: "defaults", about: "the same with the default settings: concurrency 4, prefetch 16", quick: true,
 			programs: []program{programBaseline, programUsual, programRabbitonce}, columns: throughput,
-			steps: one(standard().with(func(l *load) { l.messages, l.concurrency, l.prefetch = 20_000, 4, 16 })),
+			steps:  one(standard().with(func(l *load) { l.messages, l.concurrency, l.prefetch = 20_000, 4, 16 })),
+			bounds: []bound{atLeast(speed, 1.1).over(programUsual), atLeast(speed, 0.75).over(programBaseline)},
 		},
 		quickServiceScenario(),
 		{
