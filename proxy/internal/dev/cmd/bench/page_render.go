@@ -16,7 +16,7 @@ func generated(all []outcome) string {
 			header = append(header, m.title())
 		}
 		if t.compared {
-			header = append(header, "rabbitonce's speed beside it")
+			header = append(header, "rabbitonce's speed ÷ this row's")
 		}
 		var rows [][]string
 		for _, row := range t.rows {
