@@ -150,11 +150,12 @@ func (c *Client) DeclareAutoDelete(queue string, args amqp.Table) error {
 func (c *Client) declare(queue, kind string, args amqp.Table) error {
 	all := amqp.Table{amqp.QueueTypeArg: kind}
 	maps.Copy(all, args)
-	// RabbitMQ 3.10 fails now and then on a busy machine, when its tick meets a quorum queue that is just being made, and
-	// takes the whole connection with it: so each try has one of its own.
+	// RabbitMQ 3.10 and 4.0 fail now and then on a busy machine, when their tick meets a quorum queue that is just being
+	// made. That takes the whole connection with it: so each try has one of its own.
 	var err error
-	for range declareTries {
-		err = declareOnce(c.url, queue, all)
+	for try := range declareTries {
+		hasCrashed := try > 0
+		err = declareOnce(c.url, queue, all, hasCrashed)
 		var e *amqp.Error
 		if !errors.As(err, &e) || e.Code != amqp.InternalError {
 			break
@@ -169,7 +170,7 @@ func (c *Client) declare(queue, kind string, args amqp.Table) error {
 
 const declareTries = 10
 
-func declareOnce(url, queue string, args amqp.Table) error {
+func declareOnce(url, queue string, args amqp.Table, hasCrashed bool) error {
 	connection, err := Connect(url)
 	if err != nil {
 		return err
@@ -180,6 +181,12 @@ func declareOnce(url, queue string, args amqp.Table) error {
 		return err
 	}
 	_, err = channel.QueueDeclare(queue, true, false, false, false, args)
+	if err != nil || !hasCrashed {
+		return err
+	}
+
+	// The queue exists now, but can crash again until it has applied its first command. It is empty, so a purge serves.
+	_, err = channel.QueuePurge(queue, false)
 	return err
 }
 
