@@ -31,7 +31,7 @@ func batchScenarios() []scenario {
 			programs: []program{programFloor, programSingly, programRabbitonce}, steps: one(func(*load) {}), columns: throughput,
 			bounds: []bound{
 				atLeast(speed, 1).over(programSingly), atMost(cost, 1).over(programSingly),
-				atLeast(speed, 0.7).over(programFloor), atMost(cost, 1.6).over(programFloor),
+				atLeast(speed, 0.7).over(programFloor), atMost(cost, 1.4).over(programFloor),
 			},
 		},
 		{

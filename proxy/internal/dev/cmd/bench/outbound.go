@@ -21,7 +21,7 @@ func publishScenarios() []scenario {
 		{
 			name: "publish", about: "a service publishes 1 KiB to a quorum queue, 16 requests at once",
 			programs: []program{programBaseline, programReconnect, programRabbitonce}, steps: atOnce(16), columns: []measure{speed},
-			bounds: []bound{atLeast(speed, 0.45).over(programBaseline), atLeast(speed, 4).over(programReconnect)},
+			bounds: []bound{atLeast(speed, 0.5).over(programBaseline), atLeast(speed, 4).over(programReconnect)},
 		},
 		{
 			name: "publish-burst", about: "the same with 200 requests at once",

@@ -242,9 +242,9 @@ func quickServiceScenario() scenario {
 	}
 }
 
-// noWorse are those of other loads. The speed has the same room for noise as in the standard load.
+// noWorse are those of other loads.
 func noWorse() []bound {
-	return []bound{atLeast(speed, 0.95).over(programBaseline), atMost(cost, 1).over(programBaseline)}
+	return []bound{atLeast(speed, 1).over(programBaseline), atMost(cost, 1).over(programBaseline)}
 }
 
 // loadBounds are those of a run under full load.

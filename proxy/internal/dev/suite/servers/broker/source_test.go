@@ -144,7 +144,7 @@ func TestManyQueuesAtOnce(t *testing.T) {
 
 // TestMemoryOfManyQueues holds the program to the figures in docs/5-reference/sizing.md.
 func TestMemoryOfManyQueues(t *testing.T) {
-	const queues, baseMemory, queueMemory, queueMetrics = 200, 40e6, 0.35e6, 16e3
+	const queues, baseMemory, queueMemory, queueMetrics = 200, 35e6, 0.35e6, 16e3
 	d := fixture.NewSecuredDeployment(t) // not parallel: its queues keep the broker busy
 	d.WithoutRaceDetector()
 	ch, _ := d.OpenChannel()
