@@ -89,7 +89,12 @@ func TestEveryMistakeIsNamed(t *testing.T) {
 	} {
 		_, err := config.Load(configtest.Env(strings.Split(settings, " | ")...), "test")
 		got, _ := errors.AsType[config.Error](err)
-		if text := fmt.Sprint(err); !matchAll(got.Problems, want) || strings.Contains(text, "hunter2") || strings.Contains(text, "4711") || len(text) > 2000 {
+
+		text := fmt.Sprint(err)
+		withoutPath := strings.ReplaceAll(text, utf16, "") // its random digits can spell a password
+		showsPassword := strings.Contains(text, "hunter2") || strings.Contains(withoutPath, "4711")
+
+		if !matchAll(got.Problems, want) || showsPassword || len(text) > 2000 {
 			t.Errorf("%.100s: want %s, got %.3000v", settings, want, err)
 		}
 	}
