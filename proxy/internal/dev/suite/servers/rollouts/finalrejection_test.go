@@ -29,6 +29,8 @@ func TestASlowRejectionEndsAsBeforeItWasDoubted(t *testing.T) {
 
 			operator.mustRun("retry", "--id", "retried-saved")
 			operator.mustRun("edit", "--id", "edited-saved", "--file", "-", "--yes")
+
+			d.WaitForgotten("republished-saved") // until then, another body is a conflict
 			corrected := fixture.Message("republished-saved")
 			corrected.Body = []byte(`{"corrected":true}`)
 			d.PublishMessages(corrected)
@@ -44,6 +46,7 @@ func TestASlowRejectionEndsAsBeforeItWasDoubted(t *testing.T) {
 			settings["DEADLETTER_MODE"] = "reject"
 			r, operator := declineSlowly(d, binary, settings, "retried")
 			d.WaitDepth(d.Dead, 1)
+			d.WaitForgotten("retried")
 
 			operator.mustRun("retry", "--from", d.Dead, "--id", "retried")
 
