@@ -70,12 +70,20 @@ func openReleasedRecords(t *testing.T, released *testkit.Binary) {
 		"rejected": {Status: http.StatusBadRequest},
 		"running":  {Hang: true},
 	}
-	behaviour := func(r testkit.Received) testkit.Action { return actions[r.Key] }
+	behaviour := func(r testkit.Received) testkit.Action {
+		if r.Key == "rejected" && r.Number == 1 { // without an unknown outcome, its dead record would last only a second
+			return testkit.Action{Hang: true}
+		}
+		return actions[r.Key]
+	}
 
 	handOver := func(d *fixture.Deployment, store fixture.Env) {
 		old := d.StartBinary(released, fixture.RollOutEnv, store)
-		d.Publish("done", "delayed", "rejected")
-		for id, fate := range map[string]string{"done": "done", "delayed": "parked", "rejected": "dead_letter"} {
+		d.Publish("rejected")
+		old.WaitLog("settled", "id", "rejected", "fate", "dead_letter")
+
+		d.Publish("done", "delayed")
+		for id, fate := range map[string]string{"done": "done", "delayed": "parked"} {
 			old.WaitLog("settled", "id", id, "fate", fate)
 		}
 		d.Publish("running")
@@ -85,9 +93,9 @@ func openReleasedRecords(t *testing.T, released *testkit.Binary) {
 		d.Service.Behave(nil)
 		d.Publish("done", "rejected")
 		current := d.Start(fixture.RollOutEnv, store, fixture.Env{"FORWARD_TIMEOUT": "", "DEDUP_LEASE": ""})
-		for _, id := range []string{"done", "rejected"} {
+		for id, earlierRequests := range map[string]int{"done": 1, "rejected": 2} {
 			current.WaitLog("settled", "id", id)
-			d.Posts(id, 1)
+			d.Posts(id, earlierRequests)
 		}
 
 		d.Answered("delayed", "running")
