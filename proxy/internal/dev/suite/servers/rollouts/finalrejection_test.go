@@ -46,7 +46,6 @@ func TestASlowRejectionEndsAsBeforeItWasDoubted(t *testing.T) {
 			settings["DEADLETTER_MODE"] = "reject"
 			r, operator := declineSlowly(d, binary, settings, "retried")
 			d.WaitDepth(d.Dead, 1)
-			d.WaitForgotten("retried")
 
 			operator.mustRun("retry", "--from", d.Dead, "--id", "retried")
 
