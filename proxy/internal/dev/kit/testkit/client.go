@@ -180,12 +180,12 @@ func declareOnce(url, queue string, args amqp.Table, hasCrashed bool) error {
 	if err != nil {
 		return err
 	}
-	_, err = channel.QueueDeclare(queue, true, false, false, false, args)
-	if err != nil || !hasCrashed {
+	declared, err := channel.QueueDeclare(queue, true, false, false, false, args)
+	if err != nil || !hasCrashed || declared.Messages > 0 {
 		return err
 	}
 
-	// The queue exists now, but can crash again until it has applied its first command. It is empty, so a purge serves.
+	// A new queue can crash again until it has applied its first command. It is empty, so a purge serves.
 	_, err = channel.QueuePurge(queue, false)
 	return err
 }
