@@ -185,6 +185,9 @@ func TestASearchSettlesItsMessageUnderARateLimit(t *testing.T) {
 }
 
 func TestASlowRateSpacesASearchAndRaisesNoSuspicion(t *testing.T) {
+	// Two messages can go before a search, and after pace.MaxWait it disregards the rate. So three intervals must fit into that.
+	const longInterval = 39 * time.Second
+
 	for name, c := range map[string]struct {
 		interval time.Duration
 		faults   searchFaults
@@ -193,7 +196,7 @@ func TestASlowRateSpacesASearchAndRaisesNoSuspicion(t *testing.T) {
 		"one worker":               {2 * time.Second, searchFaults{}, "FORWARD_CONCURRENCY=1"},
 		"in order":                 {2 * time.Second, searchFaults{}, "ORDERING=queue"},
 		"slow answers":             {100 * time.Millisecond, searchFaults{delay: time.Second}, "FORWARD_CONCURRENCY=2"},
-		"beyond lease and timeout": {50 * time.Second, searchFaults{}, "FORWARD_CONCURRENCY=4"},
+		"beyond lease and timeout": {longInterval, searchFaults{}, "FORWARD_CONCURRENCY=4"},
 	} {
 		runSearch(t, name, func(w *world.World, app *searchApp) {
 			app.set(c.faults)
