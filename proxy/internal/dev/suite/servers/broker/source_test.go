@@ -142,7 +142,7 @@ func TestManyQueuesAtOnce(t *testing.T) {
 	d.Once(queues...)
 }
 
-// TestMemoryOfManyQueues holds the program to the figures in docs/5-reference/sizing.md, with a base of 5 MB less.
+// TestMemoryOfManyQueues holds the program to the figures in docs/5-reference/sizing.md, but with a base of 35 MB instead of 40.
 func TestMemoryOfManyQueues(t *testing.T) {
 	const queues, baseMemory, queueMemory, queueMetrics = 200, 35e6, 0.35e6, 16e3
 	d := fixture.NewSecuredDeployment(t) // not parallel: its queues keep the broker busy

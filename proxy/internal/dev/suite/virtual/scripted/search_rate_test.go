@@ -185,7 +185,7 @@ func TestASearchSettlesItsMessageUnderARateLimit(t *testing.T) {
 }
 
 func TestASlowRateSpacesASearchAndRaisesNoSuspicion(t *testing.T) {
-	// Two messages can go before a search, and after pace.MaxWait it disregards the rate. So three intervals must fit into that.
+	// After pace.MaxWait, a search disregards the rate. Here up to two messages were seen to go first, so three intervals must fit.
 	const longInterval = 39 * time.Second
 
 	for name, c := range map[string]struct {
