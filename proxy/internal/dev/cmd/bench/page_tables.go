@@ -84,7 +84,7 @@ var pageTables = []pageTable{
 	},
 	{
 		title:    "Delay",
-		about:    "While expired records are removed, the p99 varies tenfold from run to run.",
+		about:    "While expired records are removed, the p99 can vary severalfold from run to run.",
 		measures: []measure{medianLatency, tailLatency},
 		rows: []pageRow{
 			{"from publishing to the POST, at 100 messages a second", "batch-lone", "", programSingly},
