@@ -6,13 +6,21 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 )
 
 // ReleasedCommit is the version whose replicas must be able to share queues and records with the present code.
 const ReleasedCommit = "eff973af20e95028d880798abe3e51ec8cee14d0"
 
+// buildingCommit lets one earlier version be built at a time. Most share their libraries, which builds that run at once would
+// each compile, because none finds them in the cache yet.
+var buildingCommit sync.Mutex
+
 // BuildCommit compiles the program as it was at a commit of this repository.
 func BuildCommit(ctx context.Context, commit string) (*Binary, error) {
+	buildingCommit.Lock()
+	defer buildingCommit.Unlock()
+
 	root, err := ModuleRoot(ctx)
 	if err != nil {
 		return nil, err
