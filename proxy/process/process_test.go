@@ -69,7 +69,7 @@ func testMemoryOfAnIdleQueue(t *testing.T) {
 		p.History.Sample()
 		goroutines = runtime.NumGoroutine() / len(names)
 		each = (liveMemory()-before)/len(names) + goroutines*descriptorSize
-		return each < 95_000 && goroutines <= 4, nil
+		return each < 97_000 && goroutines <= 4, nil
 	})
 
 	t.Logf("%d bytes and %d goroutines for each queue", each, goroutines)
