@@ -144,10 +144,22 @@ func TestAHundredBodiesOfAMebibyteFitInto64MB(t *testing.T) {
 		s.exec(insert("sink", fixture.IDs("large", 100)...) + "UPDATE outbox SET payload = repeat('x', 1048576)")
 		r := s.start(env{"GOMEMLIMIT": "54MiB"}) // nine tenths, as in a container
 		s.waitEmpty()
+
 		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.PID()))
 		s.Must(err)
-		kB, _ := strconv.Atoi(regexp.MustCompile(`VmHWM:\s*(\d+)`).FindStringSubmatch(string(status))[1])
-		if s.Logf("peak memory: %d kB", kB); kB > 64<<10 {
+
+		kilobytes := func(field string) int {
+			match := regexp.MustCompile(field + `:\s*(\d+)`).FindSubmatch(status)
+			number, err := strconv.Atoi(string(match[1]))
+			s.Must(err)
+			return number
+		}
+
+		// On a busy machine, garbage can grow up to GOMEMLIMIT. The pages of the program's file come on top of that limit,
+		// but a full container evicts them.
+		peak := kilobytes("VmHWM") - kilobytes("RssFile")
+		s.Logf("peak memory without files: %d kB", peak)
+		if peak > 64<<10 {
 			s.Fail()
 		}
 	})
