@@ -143,9 +143,26 @@ func (c *checker) tooEarly(s *story) {
 	for i := 1; i < len(s.requests); i++ {
 		before, r := s.requests[i-1], s.requests[i]
 		unknown := !c.failedWhole(before, r.Sent) || r.Unknown && !before.Unknown
-		earliest := c.protectedUntil(s, before).Add(-repeatSlack)
+		earliest := c.protectedUntil(s, before).Add(-repeatSlack - c.connectTime(s, before))
 		if unknown && r.Sent.Before(earliest) && !s.strays[r] {
 			c.violate(TooEarly, s.id, "%s; not before %s, after %s", describe(r), clock(earliest), describe(before))
 		}
 	}
+}
+
+// connectTime is how long a request may have waited for its connection, because it left just as a fault of the service ended.
+// The program counts that time towards FORWARD_TIMEOUT.
+func (c *checker) connectTime(s *story, r *Request) time.Duration {
+	claimed, found := s.claimedAt(r)
+	if !found {
+		return 0
+	}
+
+	for _, f := range c.trouble.service {
+		endedJustBefore := between(f.Span.To, r.Sent.Add(-storeSlack), r.Sent)
+		if hits(f, r.Process) && endedJustBefore && claimed.Before(f.Span.To) {
+			return min(f.Span.length(), f.Span.To.Sub(claimed))
+		}
+	}
+	return 0
 }
