@@ -161,7 +161,8 @@ func (c *checker) connectTime(s *story, r *Request) time.Duration {
 	for _, f := range c.trouble.service {
 		endedJustBefore := between(f.Span.To, r.Sent.Add(-storeSlack), r.Sent)
 		if hits(f, r.Process) && endedJustBefore && claimed.Before(f.Span.To) {
-			return min(f.Span.length(), f.Span.To.Sub(claimed))
+			sinceClaim := max(c.begun(s, r).Sub(claimed), 0) // begun has already deducted stops and lag
+			return min(f.Span.length(), sinceClaim)
 		}
 	}
 	return 0
