@@ -59,6 +59,11 @@ func testMemoryOfAnIdleQueue(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 
+	limit := 95_000
+	if testkit.RaceEnabled { // the same queue then measures up to 96,500 bytes
+		limit = 97_000
+	}
+
 	each, goroutines := 0, 0
 	err = testkit.Poll(ctx, time.Second, func() (bool, error) { // the work of the start ends gradually
 		synctest.Wait()
@@ -69,7 +74,7 @@ func testMemoryOfAnIdleQueue(t *testing.T) {
 		p.History.Sample()
 		goroutines = runtime.NumGoroutine() / len(names)
 		each = (liveMemory()-before)/len(names) + goroutines*descriptorSize
-		return each < 97_000 && goroutines <= 4, nil
+		return each < limit && goroutines <= 4, nil
 	})
 
 	t.Logf("%d bytes and %d goroutines for each queue", each, goroutines)
