@@ -212,9 +212,11 @@ func (b *Broker) Pause() error { return b.process.signalAll(syscall.SIGSTOP) }
 // Resume undoes Pause.
 func (b *Broker) Resume() error { return b.process.signalAll(syscall.SIGCONT) }
 
-// SaveQueues lets all queues so far survive Kill. By itself, a node notes a new quorum queue on disk only after half a second of idleness.
-func (b *Broker) SaveQueues(ctx context.Context) error {
-	_, err := b.Ctl(ctx, "eval", "[dets:sync(Table) || Table <- dets:all()].")
+// SaveDefinitions lets all queues and bindings so far survive Kill. By itself, a node notes a new quorum queue on disk
+// only after half a second of idleness. And Mnesia can keep the end of its last transaction in memory for a while,
+// although the client has been told that its binding exists.
+func (b *Broker) SaveDefinitions(ctx context.Context) error {
+	_, err := b.Ctl(ctx, "eval", "[dets:sync(Table) || Table <- dets:all()], [disk_log:sync(Log) || Log <- disk_log:all()].")
 	return err
 }
 

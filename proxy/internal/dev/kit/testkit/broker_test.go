@@ -86,7 +86,7 @@ func TestBroker(t *testing.T) {
 	})
 
 	t.Run("a queue survives kill and start", func(t *testing.T) {
-		must(t, broker.SaveQueues(ctx))
+		must(t, broker.SaveDefinitions(ctx))
 		must(t, broker.Kill())
 		if err := dialable(broker.Addr); err == nil {
 			t.Error("a killed broker accepts connections")

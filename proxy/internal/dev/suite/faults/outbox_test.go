@@ -75,7 +75,7 @@ func newOrderChain(t fixture.Test) *orderChain {
 		return errors.Join(c.limit.setLimit(client), client.DeclareQuorum(ordersQueue, nil), client.DeclareQuorum(deadLetters(ordersQueue), nil))
 	})
 	t.Cleanup(func() { c.Must(c.limit.clearLimit()) })
-	c.Must(shared.Broker.SaveQueues(c.Ctx))
+	c.Must(shared.Broker.SaveDefinitions(c.Ctx))
 	service := httptest.NewServer(shipOrders(c.seed, c.b.OwnerURL(), &c.numbers, &c.mortal))
 	t.Cleanup(service.Close)
 	front, store := c.StartFaultProxy(service.Listener.Addr().String(), testkit.Raw), c.StartRedis(testkit.RedisOptions{})

@@ -31,7 +31,7 @@ func TestBrokerTrouble(t *testing.T) {
 	})
 	t.Run("kill", func(t *testing.T) {
 		brokerOutage(t, broker, func(ctx context.Context) error {
-			return errors.Join(broker.SaveQueues(ctx), broker.Kill(), broker.Start(ctx))
+			return errors.Join(broker.SaveDefinitions(ctx), broker.Kill(), broker.Start(ctx))
 		})
 	})
 }

@@ -73,7 +73,7 @@ func (s *clusterTest) declare(queue string, arguments amqp.Table) {
 	// If a majority is killed and forgets the new queue, the survivor's member never catches up, and delivers nothing.
 	for _, node := range s.nodes {
 		if node.Running() {
-			s.Must(node.SaveQueues(s.Ctx))
+			s.Must(node.SaveDefinitions(s.Ctx))
 		}
 	}
 }

@@ -163,7 +163,6 @@ func (i *inbox) wantOnce(t *testing.T, keys []string, suffix string) {
 func outboundChain(t *testing.T, broker *testkit.Broker) {
 	redis := fixture.New(t).StartRedis(testkit.RedisOptions{Args: []string{"--appendonly", "yes", "--appendfsync", "always"}})
 	a, b := fixture.NewDeploymentOn(t, broker, redis, nil), fixture.NewDeploymentOn(t, broker, redis, nil)
-	time.Sleep(2 * time.Second) // RabbitMQ 3.10 can lose younger quorum queues in a kill, and does not say when they are safe
 	quick := fixture.Env{
 		"DEDUP_LEASE": "3s", "FORWARD_TIMEOUT": "2s", "RETRY_BACKOFF": "100ms", "RETRY_HOLD": "1m", "FORWARD_CONCURRENCY": "4",
 		"RETRY_MAX_ATTEMPTS": "1000", "FORWARD_UNKNOWN_MAX": "1000", // a lease or timeout that is missed only costs a repeat
@@ -173,6 +172,7 @@ func outboundChain(t *testing.T, broker *testkit.Broker) {
 	startA()
 	sidecarB := b.Start(quick)
 	a.Must(a.Client.Bind(b.Queue, "paid", a.Queue))
+	a.Must(broker.SaveDefinitions(a.Ctx))
 	inboxA, inboxB := &inbox{effects: map[string]int{}}, &inbox{effects: map[string]int{}}
 	var orders []string
 	for _, fault := range []struct {
