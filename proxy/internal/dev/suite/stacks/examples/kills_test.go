@@ -212,6 +212,7 @@ func (s *stage) isAnswerLost(c *contender, answer *testkit.Barrier) bool {
 func (s *stage) underKills(do func() error) {
 	s.t.Helper()
 	s.deadline.Reset(patience)
+	must.Succeed(s.t, shared.Broker.SaveDefinitions(s.ctx))
 
 	seed := testseed.Get(s.t)
 	over := make(chan struct{})
