@@ -15,8 +15,8 @@ import (
 // SettlingTime is how long a dead-letter or wait queue must have been known before the first publish to it. A RabbitMQ
 // 3.10 node that is killed within a second of declaring a quorum queue restarts with a queue that has no leader, and
 // the confirmed messages are lost: the queue's log is registered on disk only after half a second of idleness
-// (https://github.com/rabbitmq/ra/blob/main/src/ra_directory.erl). The wait also applies to an existing queue, because
-// another replica may have just declared it.
+// (https://github.com/rabbitmq/ra/blob/main/src/ra_directory.erl). Mnesia can take two seconds to write the end of a
+// declaration. The wait also applies to an existing queue, because another replica may have just declared it.
 const SettlingTime = 2 * time.Second
 
 const maxIdleChannels = 16
