@@ -56,7 +56,7 @@ func (c *checker) arrivedLate(s *story, r *Request) bool {
 func (c *checker) unflagged(s *story) {
 	var doubt *Request
 	for i, r := range s.requests {
-		if i > 0 && (s.requests[i-1].Unknown || !c.failedWhole(s.requests[i-1], r.Sent)) {
+		if i > 0 && (s.flagShowsDoubt(s.requests[i-1]) || !c.failedWhole(s.requests[i-1], r.Sent)) {
 			doubt = s.requests[i-1]
 		}
 		switch {
@@ -142,7 +142,7 @@ func (c *checker) lookedUp(s *story, r *Request) *Request {
 func (c *checker) tooEarly(s *story) {
 	for i := 1; i < len(s.requests); i++ {
 		before, r := s.requests[i-1], s.requests[i]
-		unknown := !c.failedWhole(before, r.Sent) || r.Unknown && !before.Unknown
+		unknown := !c.failedWhole(before, r.Sent) || s.flagShowsDoubt(r) && !before.Unknown
 		earliest := c.protectedUntil(s, before).Add(-repeatSlack - c.connectTime(s, before))
 		if unknown && r.Sent.Before(earliest) && !s.strays[r] {
 			c.violate(TooEarly, s.id, "%s; not before %s, after %s", describe(r), clock(earliest), describe(before))
