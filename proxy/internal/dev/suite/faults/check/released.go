@@ -4,8 +4,8 @@ import "slices"
 
 // flagShowsDoubt reports whether a request's flag shows that an earlier outcome was unknown.
 //
-// It does not if it is left from a takeover that was released unused. The first holder may then go on, because it knows
-// that it has sent nothing. Only the copy of the message that took over remembers a doubt, and keeps flagging its requests.
+// It does not if it is left from a takeover that was released unused. The earlier holder may then go on, because it knows
+// what it has sent. Only the copy of the message that took over remembers a doubt, and keeps flagging its requests.
 func (s *story) flagShowsDoubt(r *Request) bool {
 	if !r.Unknown {
 		return false
