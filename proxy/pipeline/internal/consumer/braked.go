@@ -50,8 +50,11 @@ func (q *Source) newYieldWatch(s *Session) *yieldWatch {
 	return &yieldWatch{source: q, session: s, began: time.Now(), fetchesSingly: q.IsYielding()}
 }
 
+// check does nothing while another check runs. That one may wait for the broker, and the next follows in a second.
 func (w *yieldWatch) check(count queueCounter) {
-	w.checking.Lock()
+	if !w.checking.TryLock() {
+		return
+	}
 	defer w.checking.Unlock()
 
 	q := w.source
