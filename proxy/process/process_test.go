@@ -59,13 +59,9 @@ func testMemoryOfAnIdleQueue(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 
-	limit := 95_000
-	if testkit.RaceEnabled { // the same queue then measures up to 96,500 bytes
-		limit = 97_000
-	}
-
 	each, goroutines := 0, 0
 	err = testkit.Poll(ctx, time.Second, func() (bool, error) { // the work of the start ends gradually
+		dropStoppedTimers()
 		synctest.Wait()
 		if slices.ContainsFunc(p.Queues, func(q *pipeline.Queue) bool { return !q.Dependencies().Consumer.Status().Up }) {
 			return false, nil
@@ -74,11 +70,19 @@ func testMemoryOfAnIdleQueue(t *testing.T) {
 		p.History.Sample()
 		goroutines = runtime.NumGoroutine() / len(names)
 		each = (liveMemory()-before)/len(names) + goroutines*descriptorSize
-		return each < limit && goroutines <= 4, nil
+		return each < 95_000 && goroutines <= 4, nil
 	})
 
 	t.Logf("%d bytes and %d goroutines for each queue", each, goroutines)
 	must.Succeed(t, err)
+}
+
+// dropStoppedTimers makes the runtime free the timers that each deadline of a net.Pipe leaves behind. In virtual time, it
+// does so only when a timer that was reset is due.
+func dropStoppedTimers() {
+	timer := time.AfterFunc(time.Hour, func() {})
+	timer.Reset(time.Nanosecond)
+	time.Sleep(time.Microsecond)
 }
 
 // descriptorSize is the heap that the runtime needs for a goroutine.
