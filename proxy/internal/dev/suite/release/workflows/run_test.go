@@ -38,7 +38,7 @@ func TestANamedJobStreamsItsOutput(t *testing.T) {
 
 // The first job of one kind waits for the last, which only the runner of the other kind can begin.
 func TestARunnerThatIsDoneTakesOverTheOtherJobs(t *testing.T) {
-	for first, last := range map[string]string{"servers": "release", "test": "virtual"} {
+	for first, last := range map[string]string{"servers": "faults", "lint": "release"} {
 		p := newProject(t)
 		p.add("Makefile", "job-%:\n\t@mkdir ran-$*\n") // fails if a job runs twice
 		p.add("Makefile", "job-"+first+":\n\t@for i in $$(seq 120); do [ -e ran-"+last+" ] || sleep 1; done; [ -e ran-"+last+" ]\n")
