@@ -78,7 +78,7 @@ func testMemoryOfAnIdleQueue(t *testing.T) {
 }
 
 // dropStoppedTimers makes the runtime free the timers that each deadline of a net.Pipe leaves behind. In virtual time, it
-// does so only when a timer that was reset is due.
+// frees them all only when a timer that was reset is due.
 func dropStoppedTimers() {
 	timer := time.AfterFunc(time.Hour, func() {})
 	timer.Reset(time.Nanosecond)
