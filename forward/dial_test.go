@@ -11,11 +11,28 @@ import (
 	"testing"
 )
 
-func TestPostUnreachable(t *testing.T) {
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
+// refusingPort returns a port of 127.0.0.1 that refuses connections. It is the near end of an open connection, so no other
+// program is given it during the test.
+func refusingPort(t *testing.T) string {
+	t.Helper()
+
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
-	refused := closed.Addr().String()
-	_ = closed.Close()
+	t.Cleanup(func() { must(t, listener.Close()) })
+
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}}
+	conn, err := dialer.DialContext(t.Context(), "tcp", listener.Addr().String())
+	must(t, err)
+	t.Cleanup(func() { must(t, conn.Close()) })
+
+	_, port, err := net.SplitHostPort(conn.LocalAddr().String())
+	must(t, err)
+
+	return port
+}
+
+func TestPostUnreachable(t *testing.T) {
+	refused := "127.0.0.1:" + refusingPort(t)
 	selfSigned := httptest.NewUnstartedServer(http.NotFoundHandler())
 	selfSigned.Config.ErrorLog = log.New(io.Discard, "", 0) // it notes the failed handshake
 	selfSigned.StartTLS()
@@ -53,7 +70,8 @@ func TestPostUnixSocket(t *testing.T) {
 }
 
 func TestPostLocalhostEitherFamily(t *testing.T) {
-	for _, address := range []string{"127.0.0.1:0", "[::1]:0"} {
+	// The client tries 127.0.0.1 first, so no other program may listen there on the port of ::1.
+	for _, address := range []string{"127.0.0.1:0", "[::1]:" + refusingPort(t)} {
 		probe, err := net.Listen("tcp", address)
 		if err != nil {
 			t.Logf("no %s on this system", address)
