@@ -20,6 +20,7 @@ func refusingPort(t *testing.T) string {
 	must(t, err)
 	t.Cleanup(func() { must(t, listener.Close()) })
 
+	// Without a local address, other outgoing connections could share the port.
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}}
 	conn, err := dialer.DialContext(t.Context(), "tcp", listener.Addr().String())
 	must(t, err)
@@ -71,13 +72,17 @@ func TestPostUnixSocket(t *testing.T) {
 
 func TestPostLocalhostEitherFamily(t *testing.T) {
 	// The client tries 127.0.0.1 first, so no other program may listen there on the port of ::1.
-	for _, address := range []string{"127.0.0.1:0", "[::1]:" + refusingPort(t)} {
-		probe, err := net.Listen("tcp", address)
+	ports := map[string]string{"127.0.0.1": "0", "::1": refusingPort(t)}
+
+	for host, wanted := range ports {
+		probe, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
 		if err != nil {
-			t.Logf("no %s on this system", address)
+			t.Logf("no %s on this system", host)
 			continue
 		}
 		_ = probe.Close()
+
+		address := net.JoinHostPort(host, wanted)
 		server := newRawServer(t, "tcp", address, func(c *rawConn) { c.request(); c.send(answerOK) })
 		_, port, _ := net.SplitHostPort(server.listener.Addr().String())
 		client := newTestClient(t, "http://localhost:"+port+"/")
