@@ -79,6 +79,26 @@ func (s retryNowTest) awaitReady(queue string, want int) {
 	})
 }
 
+// awaitParkedAgain waits until the messages that were not due are back in wait queues. A scheduled one has less than an
+// hour left. One with an unknown outcome waits for its request's deadline and up to an hour more, so it can be in either.
+func (s retryNowTest) awaitParkedAgain(scheduled, unknown int) {
+	s.Helper()
+	s.Until("the messages that were not due wait again", func() (bool, error) {
+		short, _, err := s.Client.Depth(s.Queue + ".wait.30s")
+		if err != nil {
+			return false, err
+		}
+
+		long, _, err := s.Client.Depth(s.waitQueue)
+		if err != nil {
+			return false, err
+		}
+
+		areParked := short >= scheduled && short+long == scheduled+unknown
+		return areParked, fmt.Errorf("%d wait for 30 s, and %d for an hour", short, long)
+	})
+}
+
 func TestRetryNowBesideAnOlderReplica(t *testing.T) {
 	t.Parallel()
 	older, err := testkit.BuildCommit(t.Context(), beforeRetryNow)
@@ -107,7 +127,7 @@ func TestRetryNowBesideAnOlderReplica(t *testing.T) {
 		"may have named the time: 2", "had an unknown outcome: 2")
 
 	s.Answered(retries...)
-	s.awaitReady(s.Queue+".wait.30s", len(keptWaiting)) // less than an hour is left
+	s.awaitParkedAgain(2, 2)
 	for _, id := range retries {
 		s.Posts(id, 2)
 	}
