@@ -64,6 +64,7 @@ type QueueConfig struct {
 	OnConflict ConflictPolicy `env:"DEDUP_ON_CONFLICT, default=deadletter"`
 
 	// Lease is how long a claim holds without renewal, as after a replica was killed. At least 1s. Default 30s.
+	// The program raises that default to FORWARD_TIMEOUT + 5s, unless FORWARD_ON_UNKNOWN is retry.
 	Lease time.Duration `env:"DEDUP_LEASE, default=30s"`
 
 	// Retention is how long a record lives after its last change, and so how long duplicates are detected.

@@ -12,7 +12,7 @@ func (q *Queue) validateBatch() (problems errorList) {
 	// One crash makes the outcome of every message in flight unknown, so the first unknown outcome must not
 	// dead-letter a message.
 	const refusal = "cannot be combined with FORWARD_BATCH, because one crash would dead-letter whole batches"
-	if q.Forward.OnUnknown == forward.UnknownDeadLetter {
+	if q.NamesPolicy && q.Forward.OnUnknown == forward.UnknownDeadLetter { // checkDefaultPolicy refuses the default
 		problems.addf("FORWARD_ON_UNKNOWN: deadletter %s: set table, lookup or retry", refusal)
 	}
 	if q.Forward.OnUnknown == forward.UnknownRetry && q.Forward.UnknownMax == 0 {

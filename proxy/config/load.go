@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/base/demotion"
@@ -57,7 +56,9 @@ func Parse(environ []string) (*Config, []string) {
 	cfg.checkConsumerNames(env)
 	cfg.checkDeadLetterCycles(env)
 	cfg.checkCommonBindings(env)
-	cfg.checkShutdownGrace(env)
+	cfg.deriveShutdownGrace(env)
+	cfg.checkLinger(env)
+	cfg.notePolicies()
 	cfg.checkUnusedTable(env)
 	cfg.findSharedTables()
 	cfg.checkTraces(env)
@@ -183,25 +184,5 @@ func (c *Config) findSharedTables() {
 				break
 			}
 		}
-	}
-}
-
-// checkShutdownGrace warns if a request can outlast the shutdown, but only if the operator has set SHUTDOWN_GRACE or
-// FORWARD_TIMEOUT. The defaults accept this risk, because a pod has 30 seconds to stop and most requests are short.
-func (c *Config) checkShutdownGrace(env *environment) {
-	const settleTime = 5 * time.Second // to record and acknowledge the last results
-
-	var longestTimeout time.Duration
-	for _, q := range c.Queues {
-		longestTimeout = max(longestTimeout, q.Forward.Timeout)
-	}
-
-	setByOperator := env.isSet("SHUTDOWN_GRACE") || env.appliesTo(c.QueueNames, "FORWARD_TIMEOUT")
-	isInvalid := env.hasInvalid("SHUTDOWN_GRACE") || env.hasInvalid("FORWARD_TIMEOUT") // its default is not what was meant
-	if setByOperator && !isInvalid && c.ShutdownGrace < longestTimeout {
-		c.warnf("SHUTDOWN_GRACE=%v is shorter than FORWARD_TIMEOUT=%v: "+
-			"a slow POST can be cut off at shutdown, which leaves its outcome unknown: "+
-			"set SHUTDOWN_GRACE=%v, or a shorter FORWARD_TIMEOUT",
-			c.ShutdownGrace, longestTimeout, longestTimeout+settleTime)
 	}
 }

@@ -89,10 +89,6 @@ func (c *Config) validatePublish() errorList {
 	if publish.OnMissingKey != "refuse" && !publish.GeneratesKeys() {
 		problems.addf("PUBLISH_ON_MISSING_KEY: %q is not one of refuse, generate", publish.OnMissingKey)
 	}
-	if publish.Linger < 0 || publish.Linger >= c.ShutdownGrace {
-		problems.addf("PUBLISH_LINGER: %v is out of range: at least 0s, and shorter than SHUTDOWN_GRACE = %v",
-			publish.Linger, c.ShutdownGrace)
-	}
 
 	host, _, err := net.SplitHostPort(c.SidecarAddr)
 	exposed := err == nil && !IsLoopback(host)
@@ -101,4 +97,14 @@ func (c *Config) validatePublish() errorList {
 			"set it, or use a loopback address", c.SidecarAddr)
 	}
 	return problems
+}
+
+// checkLinger needs the derived SHUTDOWN_GRACE.
+func (c *Config) checkLinger(env *environment) {
+	_, publishes := env.Lookup("PUBLISH_TO")
+	linger := c.Publish.Linger
+
+	if publishes && (linger < 0 || linger >= c.ShutdownGrace) {
+		env.problem("PUBLISH_LINGER", "%v is out of range: at least 0s, and shorter than SHUTDOWN_GRACE = %v", linger, c.ShutdownGrace)
+	}
 }

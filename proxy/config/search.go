@@ -2,7 +2,6 @@ package config
 
 import (
 	"errors"
-	"net/http"
 	"strings"
 )
 
@@ -24,12 +23,4 @@ func (q *Queue) validateSearch() []error {
 	}
 	return []error{errors.New("FORWARD_LOOKUP_TEXT must contain {mark}, {id}, or the only place in DEDUP_ID_FROM: " +
 		"otherwise another message's work could count as done")}
-}
-
-func (c *Config) warnOfUnsearched500(q *Queue) {
-	if q.Forward.Searches() && !q.Forward.ListsStatus(http.StatusInternalServerError) {
-		c.warnf("queue %s retries a 500 without a search, although the service may have saved the work: "+
-			"add 499-599 to FORWARD_STATUS_UNKNOWN, except for statuses that another list has. "+
-			"If a 500 never leaves work behind, add it to FORWARD_STATUS_FAIL instead", q.Name)
-	}
 }

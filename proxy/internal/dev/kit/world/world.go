@@ -130,12 +130,15 @@ func New(t *testing.T, options Options) *World {
 	return w
 }
 
+// DefaultPolicy is the setting that leaves FORWARD_ON_UNKNOWN unset. Without it, a world has the policy retry.
+const DefaultPolicy = "FORWARD_ON_UNKNOWN="
+
 // environ returns the defaults, these further defaults, the world's settings and these settings. Of two with one name, the
 // later holds.
 func (w *World) environ(moreDefaults, settings []string) []string {
 	defaults := []string{
 		"RABBITMQ_URL=amqp://guest:guest@" + BrokerAddress + "/", "QUEUES=" + Queue, "DEDUP_STORE=memory",
-		"FORWARD_URL=http://" + ServiceAddress + "/messages",
+		"FORWARD_URL=http://" + ServiceAddress + "/messages", "FORWARD_ON_UNKNOWN=retry",
 	}
 	byName := map[string]string{}
 	for _, setting := range slices.Concat(defaults, moreDefaults, w.options.Environ, settings) {

@@ -1,0 +1,84 @@
+package config
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"rabbitonce/forward"
+)
+
+// checkDefaultPolicy examines a queue that leaves FORWARD_ON_UNKNOWN at its default, deadletter. Some options would
+// lose their own promise under it, so the operator must choose. The policy is never derived from other settings: a
+// lookup or table that is meant for one queue would confirm the work of another.
+func (c *Config) checkDefaultPolicy(env *environment, q *Queue) {
+	const (
+		name  = "FORWARD_ON_UNKNOWN"
+		retry = "set retry if your service skips a repeated Idempotency-Key"
+	)
+
+	switch {
+	case q.Forward.Batches():
+		env.problem(name, "is required with FORWARD_BATCH, because one crash would dead-letter whole batches: "+
+			"%s, or set table or lookup", retry)
+	case q.Ordering.Enabled():
+		env.problem(name, "is required with ORDERING: %s, which keeps the order, as table and lookup do. "+
+			"Otherwise set deadletter: later messages then overtake one whose outcome is unknown", retry)
+	case q.DeadLetterMode == DeadLetterByReject:
+		env.problem(name, "is required with DEADLETTER_MODE=reject: %s. Otherwise set deadletter, table or lookup, "+
+			"and make sure that the queue's dead-letter exchange keeps every message whose outcome is unknown", retry)
+	}
+
+	_, limitsResends := env.Lookup("FORWARD_UNKNOWN_MAX")
+	if limitsResends && q.Forward.UnknownMax > 0 {
+		c.warnf("FORWARD_UNKNOWN_MAX of queue %s has no effect, because the first unknown outcome makes a dead letter: "+
+			"set FORWARD_ON_UNKNOWN=retry if your service skips repeats, and otherwise unset it", q.Name)
+	}
+}
+
+// notePolicies says, for each policy in use, what follows an unknown outcome.
+func (c *Config) notePolicies() {
+	var notes []string
+	queuesByNote := map[string][]string{}
+
+	for _, q := range c.Queues {
+		note := q.describePolicy()
+		notes = appendOnce(notes, note)
+		queuesByNote[note] = append(queuesByNote[note], q.Name)
+	}
+
+	for _, note := range notes {
+		c.Notes = append(c.Notes, nameQueues(queuesByNote[note])+": "+note)
+	}
+}
+
+func (q *Queue) describePolicy() string {
+	const unknown = "after an unknown outcome, such as a timeout or a crash, "
+	policy := q.Forward.OnUnknown
+
+	switch {
+	case !q.NamesPolicy:
+		return unknown + "a message becomes a dead letter and is not sent again (FORWARD_ON_UNKNOWN=deadletter, the default). " +
+			"Set retry only if your service skips a repeated Idempotency-Key"
+	case policy == forward.UnknownRetry && q.Forward.UnknownMax > 0:
+		return unknown + "a message is sent again, so your service must skip repeats (FORWARD_ON_UNKNOWN=retry)"
+	case policy.Asks():
+		return fmt.Sprintf("%sa message is sent again only if its work is not found (FORWARD_ON_UNKNOWN=%s)", unknown, policy)
+	default:
+		return fmt.Sprintf("%sa message becomes a dead letter and is not sent again (FORWARD_ON_UNKNOWN=%s)", unknown, policy)
+	}
+}
+
+// nameQueues names the first few queues, and counts the rest.
+func nameQueues(names []string) string {
+	const named = 5
+
+	switch {
+	case len(names) == 1:
+		return "queue " + names[0]
+	case len(names) <= named:
+		return "queues " + strings.Join(names, ", ")
+	default:
+		return "queues " + strings.Join(names[:named], ", ") + " and " + strconv.Itoa(len(names)-named) + " more"
+	}
+}
