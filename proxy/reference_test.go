@@ -44,6 +44,16 @@ func TestConfigurationPageFollowsTheStructs(t *testing.T) {
 	must.Equal(t, "result", want, configurationPage(before, all, comments))
 }
 
+func TestConfigurationPageKeepsADerivedDefaultOnlyWhileItQuotesTheStruct(t *testing.T) {
+	const row = "| `AA` | BB + 5s, but at least `25s` | words | no |\n"
+
+	unchanged := []documentedVariable{{name: "AA", fallback: "25s"}}
+	must.Equal(t, "with the same default", row, configurationPage(row, unchanged, nil))
+
+	changed := []documentedVariable{{name: "AA", fallback: "5s"}}
+	must.Equal(t, "with another default", "| `AA` | `5s` | words | no |\n", configurationPage(row, changed, nil))
+}
+
 // documentedVariable is what the structs say of a row.
 type documentedVariable struct {
 	name     string
@@ -95,9 +105,13 @@ func writeRow(out *strings.Builder, v documentedVariable, words, meaning string)
 	if _, fixed := quoted(words); fixed { // a default that the struct had
 		words = "none"
 	}
-	if v.fallback != "" {
-		words = "`" + v.fallback + "`"
+
+	// A default that other settings can raise is said in words, which quote the struct's value.
+	fallback := "`" + v.fallback + "`"
+	if v.fallback != "" && !strings.Contains(words, fallback) {
+		words = fallback
 	}
+
 	scope := map[bool]string{true: "yes", false: "no"}[v.perQueue]
 	out.WriteString("| `" + v.name + "` | " + words + " | " + meaning + " | " + scope + " |\n")
 }
