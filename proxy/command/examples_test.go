@@ -21,7 +21,7 @@ var (
 	setsStatuses = regexp.MustCompile(`(?m)^[^#\n]*(FORWARD_STATUS_DONE|forwardStatusDone)` + assignment + `["']?(201,)?204(["'\s]|$)`)
 )
 
-// TestWholeExamplesCountOnly204AsSuccess: users copy examples, and by default the 200 of a login page loses a message.
+// TestWholeExamplesCountOnly204AsSuccess: users copy examples, and by default a stranger's 200 can lose a message.
 // An example is whole if it sets both the queues and the service's URL.
 func TestWholeExamplesCountOnly204AsSuccess(t *testing.T) {
 	var whole []string
@@ -32,9 +32,8 @@ func TestWholeExamplesCountOnly204AsSuccess(t *testing.T) {
 			}
 
 			whole = append(whole, name)
-			if name == "docs/2-adopt/unchanged-application.md" { // it has the application's own status, and the safe minimum
-				must.Contain(t, example,
-					"FORWARD_STATUS_DONE=201\n", "FORWARD_STATUS_UNKNOWN=499-599\n", "FORWARD_ON_UNKNOWN=deadletter\n")
+			if name == "docs/2-adopt/unchanged-application.md" || name == "docs/5-reference/configuration.md" {
+				must.Omit(t, example, "FORWARD_ON_UNKNOWN=retry") // these are for any application, whose status is not known
 				continue
 			}
 			if !setsStatuses.MatchString(example) {

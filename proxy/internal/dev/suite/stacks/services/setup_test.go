@@ -56,7 +56,7 @@ func newServerTest(t *testing.T, h *host, settings env) *serverTest {
 	s.Must(s.client.DeclareSource(s.dead, nil))
 	all := env{
 		"RABBITMQ_URL": shared.Broker.URL, "REDIS_URL": shared.Redis.URL, "QUEUES": s.queue, "FORWARD_URL": h.url + "/work",
-		"DEDUP_PREFIX": s.queue, "LOG_LEVEL": "debug", "RETRY_BACKOFF": "200ms",
+		"DEDUP_PREFIX": s.queue, "LOG_LEVEL": "debug", "RETRY_BACKOFF": "200ms", "FORWARD_ON_UNKNOWN": "retry",
 		"FORWARD_CONCURRENCY": strconv.Itoa(workers), "SHUTDOWN_GRACE": "2m",
 	}
 	if h.socket != "" {
