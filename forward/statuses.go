@@ -151,6 +151,9 @@ func (c *Config) outcomes() statusTable {
 			if defaultsReplaced[outcome] {
 				outcome = unlistedOutcome(status)
 			}
+			if c.searchesAfter(status) {
+				outcome = Unknown
+			}
 		}
 		table.byStatus[status-lowestStatus] = outcome
 	}

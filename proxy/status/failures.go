@@ -112,7 +112,7 @@ func onlyRetries(s *Snapshot) *Notice {
 	notice := &Notice{
 		What:      "no message succeeded in the last minute, and messages wait for their next attempt",
 		Meanwhile: "Each message is retried with growing pauses.",
-		Advice:    retriesRemedy + s.slow503Advice() + s.healthPathAdvice(),
+		Advice:    retriesRemedy + s.healthPathAdvice(),
 	}
 
 	willBeRetried := func(f RecentFailure) bool { return f.Next != nil && !f.Failure.Scheduled }

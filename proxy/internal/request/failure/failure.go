@@ -41,9 +41,6 @@ const (
 // may have processed it.
 const OverdueAfter = 30 * time.Second
 
-// shortestServerTimeout tells a server that may have given up on its handler from one that refused at once.
-const shortestServerTimeout = 10 * time.Second
-
 // Failure says why a message has not succeeded.
 type Failure struct {
 	Kind    Kind
@@ -56,8 +53,6 @@ type Failure struct {
 	WhyUnknown repeat.Cause
 	// Scheduled means that the service has asked for the message at a later time, which is no sign of trouble.
 	Scheduled bool
-	// Slow503 means that a deferral may be a server's timeout, behind which the handler works on.
-	Slow503 bool
 	// Braked means that the brake has held the retry, which then waits for its turn.
 	Braked bool
 }
@@ -65,7 +60,6 @@ type Failure struct {
 // OfRequest describes a request that did not succeed.
 func OfRequest(result forward.Result) Failure {
 	unavailable := result.Status == http.StatusServiceUnavailable // as in maintenance, which operators should see
-	deferredByStatus := result.Outcome == forward.Defer && result.Requested != forward.Defer
 
 	return Failure{
 		Kind:       Request,
@@ -73,7 +67,6 @@ func OfRequest(result forward.Result) Failure {
 		Status:     result.Status,
 		WhyUnknown: repeat.CauseOf(result),
 		Scheduled:  result.RetryAfter > 0 && !unavailable,
-		Slow503:    unavailable && deferredByStatus && result.Elapsed >= shortestServerTimeout,
 	}
 }
 

@@ -61,6 +61,13 @@ func (s Setup) For(result forward.Result) string {
 	}
 }
 
+const (
+	lateError = "the error came late, so a time limit may have answered while the handler worked on: " +
+		"find out why the service is slow, or raise that limit. " +
+		"A handler that has saved nothing can say so with Delivery-Action: fail or defer"
+	stock500 = "the web server answered in the handler's place, as it does if a worker dies or times out: look at its error log"
+)
+
 func (s Setup) forErrorOrStatus(result forward.Result) string {
 	if hint := forward.FastCGIHint(result.Err); hint != "" {
 		return hint
@@ -79,6 +86,10 @@ func (s Setup) forErrorOrStatus(result forward.Result) string {
 	switch {
 	case errors.Is(result.Err, jq.ErrTooSlow):
 		return "no request is sent, because " + jq.ErrTooSlow.Error()
+	case errors.Is(result.Err, forward.ErrLateError):
+		return lateError
+	case errors.Is(result.Err, forward.ErrStock500):
+		return stock500
 	case errors.Is(result.Err, batchcodec.ErrNotListed):
 		return batchcodec.NotListedRemedy
 	case result.IsUnlisted2xx():

@@ -22,10 +22,7 @@ import (
 // No error shortens the wait before a search, because a gateway can fail promptly while the work goes on. A dead letter
 // after each timeout would be safe too, but one bad node would then make dead letters of half the queue.
 const (
-	// A request is slow if it has run for slowRequest, or into its timeout.
-	slowRequest = 10 * time.Second
-
-	// The record then waits extraTimeouts times FORWARD_TIMEOUT past the deadline, at most maxExtraWait.
+	// After a slow request, the record waits extraTimeouts times FORWARD_TIMEOUT past the deadline, at most maxExtraWait.
 	extraTimeouts = 3
 	maxExtraWait  = 3 * time.Minute
 )
@@ -48,33 +45,7 @@ func (a *Attempt) mayCommitLate(result forward.Result) bool {
 }
 
 func (a *Attempt) wasSlow(result forward.Result) bool {
-	return a.Sender.took >= slowRequest || errors.Is(result.Err, forward.ErrTimeout)
-}
-
-// doubtIfSlow gives a slow failure or deferral an unknown outcome, because a gateway can also give up with 408 or 429.
-// It returns any other result and its decision unchanged.
-func (r *Recorder) doubtIfSlow(result forward.Result, decision Decision) (forward.Result, Decision) {
-	a := r.attempt
-	record := a.Claim.Record
-
-	isDeferral := result.Outcome == forward.Defer
-	if !isDeferral && result.Outcome != forward.Fail || !a.mayCommitLate(result) {
-		return result, decision
-	}
-
-	result.Outcome = forward.Unknown
-	if !isDeferral || decision.Step != StepRetry {
-		return result, decideOutcome(result, record, age(a.Claim), a.rules())
-	}
-
-	// A deferral keeps its delay, and causes no dead letter. Only the one that flags the record counts as an attempt.
-	decision.Delay = a.deliverer.Waits.Draw(decision.Delay)
-	decision.Delay.Class = dedup.WaitUnknown
-	decision.Exempt = record.Unknown > 0
-	if !decision.Exempt && countedAttempts(record) >= a.deliverer.Cfg.Retry.MaxAttempts {
-		a.claimer.grantExtraAttempt()
-	}
-	return result, decision
+	return a.Sender.took >= forward.SlowRequest || errors.Is(result.Err, forward.ErrTimeout)
 }
 
 var errRejectedButListed = errors.New("the message was rejected, but the search lists it: " +

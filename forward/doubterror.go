@@ -1,0 +1,80 @@
+package forward
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+)
+
+// A failure or a deferral is sent again without a question, so it must be the service's prompt word that nothing was done.
+// Time limits and web servers also answer with errors, while the work goes on or after it was saved. Such an error is an
+// unknown outcome, except under the policy retry, where a repeat is harmless.
+
+const (
+	// SlowRequest is the time after which an error probably comes from a time limit, whatever its status.
+	SlowRequest = 10 * time.Second
+	// late503 is how long a service may take to say that it is busy. Most time limits answer 503, without Retry-After.
+	late503 = 2 * time.Second
+)
+
+var (
+	// ErrLateError is wrapped by Result.Err when a failure or deferral counts as unknown because it came late.
+	ErrLateError = errors.New("the error came late, as from a time limit that lets the work go on")
+	// ErrLateDeferral is the ErrLateError of a deferral. Result.RetryAfter keeps its delay.
+	ErrLateDeferral = fmt.Errorf("%w", ErrLateError)
+	// ErrStock500 is wrapped by Result.Err when a 500 counts as unknown because it is a web server's own page.
+	ErrStock500 = errors.New("the web server sends this 500 also if the service dies during the request")
+)
+
+// doubtError makes a failure or deferral Unknown, unless it proves that the work was not done.
+func (c *Config) doubtError(result *Result) {
+	doubt := c.doubtOfError(result)
+	if doubt == nil {
+		return
+	}
+
+	if result.Err != nil {
+		doubt = fmt.Errorf("%w: %w", doubt, result.Err)
+	}
+	result.Outcome = Unknown
+	result.Err = doubt
+}
+
+// doubtOfError returns why the work may be done in spite of a failure or deferral. It returns nil for any other result.
+func (c *Config) doubtOfError(result *Result) error {
+	isError := result.Outcome == Fail || result.Outcome == Defer
+	isNamed := result.Outcome == result.Requested // no gateway writes Delivery-Action
+	if !isError || isNamed || c.OnUnknown == UnknownRetry {
+		return nil
+	}
+
+	late := ErrLateError
+	if result.Outcome == Defer {
+		late = ErrLateDeferral
+	}
+
+	listedAs, isListed := c.listedOutcome(result.Status)
+	isSlow := result.Elapsed >= SlowRequest
+	is503 := result.Status == http.StatusServiceUnavailable
+
+	switch {
+	case isSlow && c.Searches(): // a search makes doubt cheap, so it has no exceptions
+		return late
+	case isListed && listedAs == result.Outcome:
+		return nil
+	case is503 && result.Origin == FromProxy: // this page says that the request was not passed on
+		return nil
+	case result.Status == http.StatusInternalServerError && result.Origin == FromProxy:
+		return ErrStock500
+	case isSlow, is503 && result.RetryAfter == 0 && result.Elapsed >= late503:
+		return late
+	}
+	return nil
+}
+
+// searchesAfter reports whether a search follows a status that no setting lists, however promptly it comes. An exception can
+// follow the commit, and a search can tell.
+func (c *Config) searchesAfter(status int) bool {
+	return c.Searches() && is5xx(status) && status != http.StatusServiceUnavailable
+}

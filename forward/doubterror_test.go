@@ -1,0 +1,104 @@
+package forward
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestOnlyAPromptErrorOfTheServiceProvesThatNothingWasDone(t *testing.T) {
+	const (
+		apache500 = "<html><head>\n<title>500 Internal Server Error</title>\n</head><body>\n<h1>Internal Server Error</h1>"
+		haproxy   = "<html><body><h1>503 Service Unavailable</h1>\nNo server is available to handle this request."
+		almost    = -time.Millisecond
+	)
+
+	policy := func(policy UnknownPolicy) func(*Config) { return func(c *Config) { c.OnUnknown = policy } }
+	lookup := func(c *Config) {
+		c.OnUnknown = UnknownLookup
+		c.LookupURL = "http://127.0.0.1:1/orders/{id}"
+	}
+	search := func(c *Config) {
+		lookup(c)
+		c.LookupText = `"{id}"`
+		c.HealthPath = "/me"
+	}
+	listed := func(c *Config) {
+		c.StatusFail = Statuses{{500, 500}}
+		c.StatusDefer = Statuses{{503, 503}}
+	}
+	listedWithSearch := func(c *Config) {
+		listed(c)
+		search(c)
+	}
+	failText := func(c *Config) {
+		c.StatusDone = Statuses{{200, 200}}
+		c.FailText = "sorry"
+	}
+
+	for name, c := range map[string]struct {
+		change       func(*Config)
+		after        time.Duration
+		status       int
+		header, body string
+
+		want  Outcome
+		cause error
+	}{
+		"a prompt 500":                 {after: 10*time.Second + almost, status: 500, want: Fail},
+		"a late 500":                   {after: 10 * time.Second, status: 500, want: Unknown, cause: ErrLateError},
+		"a late 408":                   {after: 30 * time.Second, status: 408, want: Unknown, cause: ErrLateError},
+		"a prompt 429":                 {after: 10*time.Second + almost, status: 429, want: Defer},
+		"a late 429":                   {after: 10 * time.Second, status: 429, want: Unknown, cause: ErrLateDeferral},
+		"a prompt 503":                 {after: 2*time.Second + almost, status: 503, want: Defer},
+		"a late 503":                   {after: 2 * time.Second, status: 503, want: Unknown, cause: ErrLateDeferral},
+		"a 503 with Retry-After":       {after: 9 * time.Second, status: 503, header: "Retry-After: 5\r\n", want: Defer},
+		"a late 503 with Retry-After":  {after: 12 * time.Second, status: 503, header: "Retry-After: 5\r\n", want: Unknown, cause: ErrLateError},
+		"a proxy without a backend":    {after: 30 * time.Second, status: 503, body: haproxy, want: Defer},
+		"a late rejection":             {after: 30 * time.Second, status: 422, want: Reject},
+		"a late success":               {after: 30 * time.Second, status: 200, want: Done},
+		"a late Delivery-Action":       {after: 30 * time.Second, status: 503, header: "Delivery-Action: defer\r\n", want: Defer},
+		"a web server's 500":           {status: 500, body: apache500, want: Unknown, cause: ErrStock500},
+		"the same, named by a header":  {status: 500, header: "Delivery-Action: fail\r\n", body: apache500, want: Fail},
+		"the same, listed":             {change: listed, status: 500, body: apache500, want: Fail},
+		"the same, under retry":        {change: policy(UnknownRetry), status: 500, body: apache500, want: Fail},
+		"a late listed 503":            {change: listed, after: 30 * time.Second, status: 503, want: Defer},
+		"a late 503 under retry":       {change: policy(UnknownRetry), after: 30 * time.Second, status: 503, want: Defer},
+		"a late 503 with a table":      {change: policy(UnknownTable), after: 5 * time.Second, status: 503, want: Unknown, cause: ErrLateError},
+		"a prompt fail text":           {change: failText, status: 200, body: "sorry", want: Fail, cause: ErrFailText},
+		"a late fail text":             {change: failText, after: 30 * time.Second, status: 200, body: "sorry", want: Unknown, cause: ErrFailText},
+		"a prompt 500 with a lookup":   {change: lookup, status: 500, want: Fail},
+		"a prompt 500 with a search":   {change: search, status: 500, want: Unknown},
+		"a prompt 520 with a search":   {change: search, status: 520, want: Unknown},
+		"a prompt 503 with a search":   {change: search, status: 503, want: Defer},
+		"a listed 500 with a search":   {change: listedWithSearch, status: 500, want: Fail},
+		"a slow listed 503, searching": {change: listedWithSearch, after: 10 * time.Second, status: 503, want: Unknown, cause: ErrLateDeferral},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				changes := []func(*Config){policy(UnknownDeadLetter)}
+				if c.change != nil {
+					changes = append(changes, c.change)
+				}
+
+				client := newPipeClient(t, func(e pipeExchange) {
+					_, _ = io.Copy(io.Discard, e.body) //nolint:errcheck // the result shows a broken exchange
+					time.Sleep(c.after)
+					e.send(fmt.Sprintf("HTTP/1.1 %d %s\r\n%sContent-Length: %d\r\n\r\n%s",
+						c.status, http.StatusText(c.status), c.header, len(c.body), c.body))
+				}, changes...)
+
+				result := client.Post(t.Context(), &Request{Attempt: 1})
+
+				wantEqual(t, "outcome", c.want, result.Outcome)
+				if !errors.Is(result.Err, c.cause) {
+					t.Errorf("the error is %v, want %v", result.Err, c.cause)
+				}
+			})
+		})
+	}
+}
