@@ -16,7 +16,8 @@ func TestConfigDefaults(t *testing.T) {
 		Lookuper: envconfig.MapLookuper(map[string]string{"FORWARD_URL": "http://app/"}),
 	})
 	must(t, err)
-	want := Config{URL: "http://app/", Timeout: time.Minute, Concurrency: 4, OnUnknown: UnknownRetry, UnknownMax: 3, IdempotencyKey: KeyPlain, ContentType: "auto"}
+	want := Config{URL: "http://app/", Timeout: time.Minute, Concurrency: 4, UnknownMax: 3, IdempotencyKey: KeyPlain, ContentType: "auto"}
+	want.OnUnknown = UnknownDeadLetter
 	want.Silence = 5 * time.Minute
 	want.Method = "POST"
 	wantEqual(t, "defaults", want, got)

@@ -10,7 +10,7 @@ import (
 )
 
 func withBatches(settings string) []string {
-	return configtest.Env(strings.Fields("FORWARD_BATCH=100 " + settings)...)
+	return configtest.Env(strings.Fields("FORWARD_BATCH=100 FORWARD_ON_UNKNOWN=retry " + settings)...)
 }
 
 func TestBatchRefusalsAndTheirRemedies(t *testing.T) {

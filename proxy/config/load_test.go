@@ -27,8 +27,9 @@ func TestFourVariablesAreEnough(t *testing.T) {
 	}
 	want := view{
 		Prefetch: 16, Concurrency: 4, Attempts: 6, DeadLetters: "orders.dead", Consumer: "shop/orders",
-		Lease: 30 * time.Second, Retention: 48 * time.Hour, Timeout: time.Minute, Age: 24 * time.Hour,
-		Ladder: config.Ladder{time.Second, 5 * time.Second, 30 * time.Second, 2 * time.Minute, 10 * time.Minute}, OnUnknown: forward.UnknownRetry, Grace: 25 * time.Second,
+		Lease: 65 * time.Second, Retention: 48 * time.Hour, Timeout: time.Minute, Age: 24 * time.Hour,
+		Ladder:    config.Ladder{time.Second, 5 * time.Second, 30 * time.Second, 2 * time.Minute, 10 * time.Minute},
+		OnUnknown: forward.UnknownDeadLetter, Grace: 65 * time.Second,
 	}
 	got := view{
 		q.Prefetch, q.Forward.Concurrency, q.Retry.MaxAttempts, q.DeadLetterQueue, q.Dedup.Consumer,
@@ -89,12 +90,12 @@ func TestPrefetchFitsTheAcknowledgementTimeout(t *testing.T) {
 
 // TestDefaultsAreNotWarnedOf: default values cause no warning.
 func TestDefaultsAreNotWarnedOf(t *testing.T) {
-	if cfg := configtest.Load(t, configtest.Env()); len(cfg.Warnings) != 0 || len(cfg.Notes) != 0 {
-		t.Errorf("warnings %q, notes %q", cfg.Warnings, cfg.Notes)
-	}
-	for _, chosen := range []string{"SHUTDOWN_GRACE=30s", "QUEUE_ORDERS_FORWARD_TIMEOUT=90s"} {
-		if cfg := configtest.Load(t, configtest.Env(chosen)); len(cfg.Warnings) != 1 || len(cfg.Notes) != 0 {
-			t.Errorf("%s: warnings %q, notes %q", chosen, cfg.Warnings, cfg.Notes)
+	for setting, warnings := range map[string]int{"SHUTDOWN_GRACE=": 0, "QUEUE_ORDERS_FORWARD_TIMEOUT=90s": 0, "SHUTDOWN_GRACE=30s": 1} {
+		cfg := configtest.Load(t, configtest.Env(setting))
+
+		const noteOnThePolicy = 1
+		if len(cfg.Warnings) != warnings || len(cfg.Notes) != noteOnThePolicy {
+			t.Errorf("%s: warnings %q, notes %q", setting, cfg.Warnings, cfg.Notes)
 		}
 	}
 }

@@ -45,12 +45,12 @@ func saveFile(t *testing.T, text string) string {
 
 func TestLoginSettings(t *testing.T) {
 	wantProblems(t, soundLogin, map[string]string{
-		"FORWARD_HEADERS= FORWARD_BODY=jq:{$login_token}":      "",
-		"FORWARD_LOGIN_BODY=jq-form:{p:$login_password}":       "",
-		"FORWARD_LOGIN_BODY= FORWARD_LOGIN_URL=http://id@app/": "",
-		"FORWARD_LOGIN_URL=unix:/run/login.sock:/":             "",
-		"FORWARD_STATUS_DONE=200,302 FORWARD_DONE_TEXT=saved":  "",
-		"FORWARD_STATUS_DONE= FORWARD_BATCH=10":                "",
+		"FORWARD_HEADERS= FORWARD_BODY=jq:{$login_token}":                "",
+		"FORWARD_LOGIN_BODY=jq-form:{p:$login_password}":                 "",
+		"FORWARD_LOGIN_BODY= FORWARD_LOGIN_URL=http://id@app/":           "",
+		"FORWARD_LOGIN_URL=unix:/run/login.sock:/":                       "",
+		"FORWARD_STATUS_DONE=200,302 FORWARD_DONE_TEXT=saved":            "",
+		"FORWARD_STATUS_DONE= FORWARD_BATCH=10 FORWARD_ON_UNKNOWN=retry": "",
 
 		"FORWARD_LOGIN_URL=":                        "FORWARD_LOGIN_URL is missing",
 		"FORWARD_LOGIN_URL=app/hunter2":             "FORWARD_LOGIN_URL is not a valid URL",

@@ -10,6 +10,7 @@ import (
 
 func TestMistakesInPlacesAreNamed(t *testing.T) {
 	least := []string{"RABBITMQ_URL=amqp://localhost/", "DEDUP_STORE=memory", "QUEUES=orders", "FORWARD_URL=http://localhost/"}
+	least = append(least, "FORWARD_ON_UNKNOWN=retry") // for ORDERING
 
 	for setting, want := range map[string]string{
 		"DEDUP_ID_FROM=header:RabbitMQ-Routing-Key+json:/orderId": "write routing-key instead",

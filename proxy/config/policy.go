@@ -19,14 +19,14 @@ func (c *Config) checkDefaultPolicy(env *environment, q *Queue) {
 
 	switch {
 	case q.Forward.Batches():
-		env.problem(name, "is required with FORWARD_BATCH, because one crash would dead-letter whole batches: "+
-			"%s, or set table or lookup", retry)
+		env.problem(name, "is required for queue %s, because with FORWARD_BATCH one crash would dead-letter whole batches: "+
+			"%s, or set table or lookup", q.Name, retry)
 	case q.Ordering.Enabled():
-		env.problem(name, "is required with ORDERING: %s, which keeps the order, as table and lookup do. "+
-			"Otherwise set deadletter: later messages then overtake one whose outcome is unknown", retry)
+		env.problem(name, "is required for queue %s, which has ORDERING: %s, which keeps the order, as table and lookup do. "+
+			"Otherwise set deadletter: later messages then overtake one whose outcome is unknown", q.Name, retry)
 	case q.DeadLetterMode == DeadLetterByReject:
-		env.problem(name, "is required with DEADLETTER_MODE=reject: %s. Otherwise set deadletter, table or lookup, "+
-			"and make sure that the queue's dead-letter exchange keeps every message whose outcome is unknown", retry)
+		env.problem(name, "is required for queue %s, which has DEADLETTER_MODE=reject: %s. Otherwise set deadletter, table or lookup, "+
+			"and make sure that the queue's dead-letter exchange keeps every message whose outcome is unknown", q.Name, retry)
 	}
 
 	_, limitsResends := env.Lookup("FORWARD_UNKNOWN_MAX")

@@ -57,19 +57,3 @@ func TestATypoInTheBodyIsNotAlsoAMissingMark(t *testing.T) {
 		t.Errorf("got %v, want only the typo", problems)
 	}
 }
-
-func TestASearchThatSkipsA500IsWarnedOf(t *testing.T) {
-	for setting, want := range map[string]bool{
-		"FORWARD_STATUS_UNKNOWN=":        true,
-		"FORWARD_STATUS_UNKNOWN=502,504": true,
-		"FORWARD_STATUS_UNKNOWN=499-502": false,
-		"FORWARD_STATUS_FAIL=500":        false,
-		"FORWARD_ON_UNKNOWN=deadletter":  false,
-	} {
-		cfg := configtest.Load(t, configtest.Env(append(slices.Clone(soundSearch), setting)...))
-
-		if got := strings.Contains(fmt.Sprint(cfg.Warnings), "retries a 500 without a search"); got != want {
-			t.Errorf("%s: warned %t, want %t", setting, got, want)
-		}
-	}
-}

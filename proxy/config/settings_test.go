@@ -40,7 +40,8 @@ func TestParseOrdering(t *testing.T) {
 
 // TestOrderingOfAQueue: the setting holds for one queue, which takes one message at a time, and says what it needs.
 func TestOrderingOfAQueue(t *testing.T) {
-	cfg := configtest.Load(t, configtest.Env("QUEUES=orders,mails", "QUEUE_ORDERS_ORDERING=queue", "FORWARD_CONCURRENCY=8"))
+	cfg := configtest.Load(t, configtest.Env("QUEUES=orders,mails", "QUEUE_ORDERS_ORDERING=queue", "FORWARD_CONCURRENCY=8",
+		"QUEUE_ORDERS_FORWARD_ON_UNKNOWN=retry"))
 	orders, mails := cfg.Queues[0], cfg.Queues[1]
 	if orders.Ordering.String() != "queue" || orders.Forward.Concurrency != 1 || orders.Prefetch != 4 {
 		t.Errorf("orders: ORDERING %s, concurrency %d, prefetch %d", orders.Ordering, orders.Forward.Concurrency, orders.Prefetch)

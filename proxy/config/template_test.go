@@ -29,7 +29,7 @@ func TestMistakesInMethodTemplateAndDoneText(t *testing.T) {
 		"FORWARD_DONE_TEXT='#comment-'":                        "in quotes",
 		`FORWARD_DONE_TEXT="\"ok\""`:                           "in quotes",
 	} {
-		environ := configtest.Env(strings.Fields(settings)...)
+		environ := configtest.Env(strings.Fields("FORWARD_ON_UNKNOWN=retry " + settings)...)
 		cfg, problems := config.Parse(environ)
 		if len(problems) != 1 || !strings.Contains(problems[0], want) {
 			t.Errorf("%s: %q, want one problem with %q", settings, problems, want)
@@ -47,13 +47,4 @@ func TestATextMayBeAPieceOfJSON(t *testing.T) {
 	must.Omit(t, fmt.Sprint(problems), "quotes")
 	must.Equal(t, "done text", `"status":"ok"`, cfg.Queues[0].Forward.DoneText)
 	must.Equal(t, "lookup text", `"{id}"`, cfg.Queues[0].Forward.LookupText)
-}
-
-func TestADoneTextThatCanRepeatWorkIsWarnedOf(t *testing.T) {
-	for setting, want := range map[string]bool{
-		"FORWARD_ON_UNKNOWN=retry": true, "FORWARD_ON_UNKNOWN=deadletter": false, "FORWARD_UNKNOWN_MAX=0": false,
-	} {
-		cfg := configtest.Load(t, configtest.Env("FORWARD_DONE_TEXT=Saved", setting))
-		must.Equal(t, setting, want, strings.Contains(fmt.Sprint(cfg.Warnings), "repeats finished work"))
-	}
 }

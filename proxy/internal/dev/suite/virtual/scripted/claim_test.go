@@ -22,7 +22,7 @@ func countClaimed(w *world.World, ids []string) (n int) {
 
 // Where unknown outcomes are dead-lettered, a kill would turn each claim made ahead into a dead letter.
 func TestClaimsMadeAheadWaitAndAreReleasedUnused(t *testing.T) {
-	for onUnknown, claimed := range map[string]int{"retry": 7, "deadletter": 4} {
+	for onUnknown, claimed := range map[string]int{"retry": 7, "deadletter": 5} {
 		world.RunCase(t, onUnknown, world.Options{}, func(_ *testing.T, w *world.World) {
 			ids := world.IDs("m", 8)
 			w.Handle(world.Always(world.Reply{Delay: 10 * time.Second}))

@@ -46,7 +46,7 @@ func TestAllReplicasAreAwaitedWhileTheServiceMayWork(t *testing.T) {
 			runWithOperator(t, world.Options{}, func(w allReplicas) {
 				w.Script("a", c.reply)
 				w.Publish("a")
-				r := w.Start("first")
+				r := w.Start("first", "SHUTDOWN_GRACE=25s")
 				time.Sleep(time.Second)
 
 				if c.event != nil {

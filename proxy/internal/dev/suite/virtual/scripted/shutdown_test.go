@@ -38,7 +38,7 @@ func TestAShutdownFinishesRequestsAndReturnsTheRestOnce(t *testing.T) {
 func TestARequestThatOutlastsTheGraceHasAnUnknownOutcome(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Hang: true}, world.Reply{})
-		first := w.Start("first")
+		first := w.Start("first", "SHUTDOWN_GRACE=25s")
 		w.Publish("a")
 		time.Sleep(time.Second)
 		w.WantDuration("the end, 3 s before that of SHUTDOWN_GRACE", first.Stop(), "23s")

@@ -54,7 +54,7 @@ func TestTableSettlesWhatAKilledReplicaLeft(t *testing.T) {
 		killed.Kill()
 		w.Table.Commit("done")
 		w.Until(5 * time.Minute)
-		w.WantRequests("done #1 unanswered", "not-done #1 unanswered", "not-done #2 flagged 200 +61s..62s")
+		w.WantRequests("done #1 unanswered", "not-done #1 unanswered", "not-done #2 flagged 200 +65s..66s") // after the lease
 		w.WantFinished()
 	})
 }

@@ -1,0 +1,63 @@
+package config_test
+
+import (
+	"strings"
+	"testing"
+
+	"rabbitonce/forward"
+	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/internal/dev/kit/configtest"
+	"rabbitonce/proxy/internal/dev/kit/must"
+)
+
+func envOf(settings string) []string { return configtest.Env(strings.Fields(settings)...) }
+
+func TestOptionsThatTheDefaultPolicyWouldBreakNeedAChosenOne(t *testing.T) {
+	for option, choices := range map[string][]string{
+		"ORDERING=queue":              {"retry", "deadletter"},
+		"ORDERING=key:correlation-id": {"retry", "deadletter"},
+		"DEADLETTER_MODE=reject":      {"retry", "deadletter"},
+		"FORWARD_BATCH=10":            {"retry"},
+	} {
+		_, problems := config.Parse(envOf("QUEUES=orders,mails QUEUE_MAILS_" + option))
+		if len(problems) != 1 || !strings.HasPrefix(problems[0], "FORWARD_ON_UNKNOWN: is required for queue mails") {
+			t.Fatalf("%s: %q, want one problem that asks for the policy", option, problems)
+		}
+
+		for _, choice := range choices {
+			must.Contain(t, problems[0], "set "+choice)
+
+			cfg := configtest.Load(t, envOf("QUEUES=orders,mails QUEUE_MAILS_"+option+" QUEUE_MAILS_FORWARD_ON_UNKNOWN="+choice))
+			must.Equal(t, "the other queue's policy", forward.UnknownDeadLetter, cfg.Queues[0].Forward.OnUnknown)
+		}
+	}
+}
+
+func TestThePolicyIsNotDerivedFromAURL(t *testing.T) {
+	cfg := configtest.Load(t, envOf("FORWARD_TABLE_URL=postgres://rabbitonce@db/orders"))
+
+	must.Equal(t, "the policy", forward.UnknownDeadLetter, cfg.Queues[0].Forward.OnUnknown)
+	must.Contain(t, strings.Join(cfg.Warnings, "\n"), "set FORWARD_ON_UNKNOWN=table")
+}
+
+func TestALimitOfResendsWithoutAPolicyWarns(t *testing.T) {
+	for settings, warnings := range map[string]int{
+		"FORWARD_UNKNOWN_MAX=5":                          1,
+		"QUEUE_ORDERS_FORWARD_UNKNOWN_MAX=3":             1,
+		"FORWARD_UNKNOWN_MAX=0":                          0,
+		"FORWARD_UNKNOWN_MAX=5 FORWARD_ON_UNKNOWN=retry": 0,
+		"FORWARD_DONE_TEXT=ok FORWARD_ON_UNKNOWN=retry":  0,
+	} {
+		must.Equal(t, settings, warnings, len(configtest.Load(t, envOf(settings)).Warnings))
+	}
+}
+
+func TestANoteSaysWhichPolicyHolds(t *testing.T) {
+	cfg := configtest.Load(t, envOf("QUEUES=a,b,c,d,e,f,g,mails QUEUE_MAILS_FORWARD_ON_UNKNOWN=retry"))
+
+	if len(cfg.Notes) != 2 {
+		t.Fatalf("notes %q, want one for each policy", cfg.Notes)
+	}
+	must.Contain(t, cfg.Notes[0], "queues a, b, c, d, e and 2 more: ", "FORWARD_ON_UNKNOWN=deadletter, the default")
+	must.Contain(t, cfg.Notes[1], "queue mails: ", "FORWARD_ON_UNKNOWN=retry")
+}

@@ -1,0 +1,54 @@
+package scripted
+
+import (
+	"testing"
+	"time"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/internal/dev/kit/world"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+)
+
+func TestByDefaultRabbitonceCutsNoSlowRequestOff(t *testing.T) {
+	for name, disturb := range map[string]func(*world.World, *world.Replica){
+		"SIGTERM": func(_ *world.World, r *world.Replica) {
+			r.Stop()
+			r.StartAgain()
+		},
+		"an outage of the store": func(w *world.World, _ *world.Replica) {
+			w.SetStoreDown(true)
+			time.Sleep(time.Minute)
+			w.SetStoreDown(false)
+		},
+	} {
+		world.RunCase(t, name, world.Options{Environ: []string{world.DefaultPolicy}}, func(_ *testing.T, w *world.World) {
+			ids := world.IDs("m", 8)
+			w.Handle(world.Always(world.Reply{Delay: 58 * time.Second}))
+			r := w.Start("first")
+
+			w.Publish(ids...)
+			time.Sleep(time.Second)
+			disturb(w, r)
+			time.Sleep(10 * time.Minute)
+
+			w.WantOnce(ids...)
+			w.WantFinished()
+		})
+	}
+}
+
+func TestByDefaultALostRecordDoesNotEndADoubt(t *testing.T) {
+	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy}}, func(_ *testing.T, w *world.World) {
+		w.Start("first")
+
+		waitingCopy := world.Message("a")
+		waitingCopy.Headers = amqp.Table{"x-rabbitonce-parked-outcome-unknown": true}
+		w.PublishTo(world.Queue, waitingCopy)
+		time.Sleep(time.Minute)
+
+		w.WantRequests()
+		w.WantFinished("a unknown-outcome")
+		w.WantRecord("a", dedup.StateDead)
+	})
+}
