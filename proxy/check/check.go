@@ -187,5 +187,9 @@ func checkConfig(cfg *config.Config, problems []string) (findings []finding) {
 	for _, warning := range cfg.Warnings {
 		findings = append(findings, subject.warn(warning, noRemedy))
 	}
+
+	if len(problems) == 0 {
+		findings = append(findings, noteLongShutdown(cfg)...)
+	}
 	return findings
 }

@@ -6,13 +6,13 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/internal/request/repeat"
+	"rabbitonce/proxy/internal/request/unknown"
 )
 
 const concurrencySubject = findingSubject("concurrency")
 
 // checkConcurrency says how many requests each address of the services can get at once. FORWARD_CONCURRENCY applies to
-// each queue, and a request that waits for a worker can time out and still run, beside its retry.
+// each queue, and a request that waits for a worker can time out and still run.
 func checkConcurrency(queues []config.Queue) (findings []finding) {
 	loads := loadsByAddress(queues)
 	for _, address := range slices.Sorted(maps.Keys(loads)) {
@@ -24,15 +24,15 @@ func checkConcurrency(queues []config.Queue) (findings []finding) {
 
 		findings = append(findings, concurrencySubject.info("%s can get %d requests at once from each replica, "+
 			"because FORWARD_CONCURRENCY applies to each of its %d queues. With fewer than %d workers (one is for health checks), "+
-			"requests wait inside the service, where they can time out and run twice: "+
+			"requests wait inside the service, where they can time out and still run: "+
 			"add workers, or lower QUEUE_<NAME>_FORWARD_CONCURRENCY",
 			address, load.Requests, load.Queues, load.Requests+1))
 	}
 	return findings
 }
 
-func loadsByAddress(queues []config.Queue) map[string]repeat.Load {
-	loads := map[string]repeat.Load{}
+func loadsByAddress(queues []config.Queue) map[string]unknown.Load {
+	loads := map[string]unknown.Load{}
 	for _, queue := range queues {
 		client, err := forward.New(queue.Forward, queue.Name)
 		if err != nil {

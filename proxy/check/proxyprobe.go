@@ -36,8 +36,8 @@ func judgeOutageProbe(subject findingSubject, probe *proxyprobe.Probe, result pr
 	// Only the proxy has answered, so the state of the service is unknown.
 	problem := "the probe gets no further than " + result.Proxy + " (" + result.Text +
 		"), so an outage behind it would go unnoticed"
-	if setting := probe.DeadLettersAtOnce(); setting != "" {
-		problem += ". With " + setting + ", it would dead-letter messages that never reached the service"
+	if probe.DeadLettersAtOnce() {
+		problem += ", and dead-letter messages that never reached the service"
 	}
 	return []finding{subject.warn(problem, result.ProxyOnlyRemedy())}
 }

@@ -57,7 +57,7 @@ func TestCheckSaysWhyAnOutageWouldGoUnnoticed(t *testing.T) {
 		"a file, and dead letters": {
 			header: http.Header{"Server": {"Apache"}, "Etag": {`"2-5f3a"`}},
 			policy: forward.UnknownDeadLetter,
-			want:   "With FORWARD_ON_UNKNOWN=deadletter, it would dead-letter messages",
+			want:   "and dead-letter messages that never reached the service",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -236,8 +236,7 @@ func (c *queueCheck) checkDeadLetterQueue() []finding {
 
 	findings := []finding{subject.ok("exists, %d message(s) ready", messages)}
 	if messages > 0 {
-		notice := status.Notice{Remedy: status.DeadLetterRemedy}
-		findings = append(findings, subject.warn("dead letters are waiting", noRemedy).advise(notice.AdviceFor(c.queue.Name)))
+		findings = append(findings, subject.warn("dead letters are waiting", noRemedy).advise(status.DeadLetterRemedy.ForQueue(c.queue.Name)))
 	} else {
 		findings = append(findings, c.doubtEmptyQueue(subject)...)
 	}

@@ -20,66 +20,58 @@ const (
 // callsApplication reports whether the settings point to a service that was not written for rabbitonce.
 func callsApplication(cfg *forward.Config) bool { return cfg.Template != nil || cfg.Searches() }
 
-// suggestNoResends names the missing settings for a service that does its work again for every request. A service whose
-// only success is 204, or that knows batches or jobs, was written for rabbitonce, and gets no advice.
-func suggestNoResends(subject findingSubject, client *forward.Client, cfg *forward.Config) []finding {
-	mayBeHandler := cfg.StatusDone.String() == "204"
-	if mayBeHandler && !callsApplication(cfg) || cfg.Batches() || cfg.LongWork() {
+// noteRetriedErrors says which errors are retried although the policy repeats no work, since a service can also answer
+// them after it has saved. That is only information, because most services do not. A service whose only success is 204,
+// or that knows jobs, was written for rabbitonce, and gets no advice.
+func noteRetriedErrors(subject findingSubject, client *forward.Client, cfg *forward.Config) []finding {
+	isHandler := cfg.StatusDone.String() == "204" && !callsApplication(cfg)
+	if cfg.OnUnknown != forward.UnknownDeadLetter || isHandler || cfg.LongWork() {
 		return nil
 	}
 
-	message := "a message can be sent again although its work was done"
-	var settings []string
-
-	if resent := blindlyResent(client, cfg); len(resent) > 0 {
-		message += ", such as after the status " + formatStatuses(resent)
-		settings = append(settings, "FORWARD_STATUS_UNKNOWN="+safeUnknownList(client, cfg))
-	}
-	if cfg.OnUnknown == forward.UnknownRetry && cfg.UnknownMax > 0 {
-		settings = append(settings, "FORWARD_ON_UNKNOWN=deadletter")
-	}
-	if len(settings) == 0 {
+	resent := blindlyResent(client, cfg)
+	if len(resent) == 0 {
 		return nil
 	}
+	setting := "FORWARD_STATUS_UNKNOWN=" + safeUnknownList(client, cfg)
 
-	// Under the other policies, the service may well have an inbox.
-	forbidsResends := cfg.OnUnknown == forward.UnknownDeadLetter || cfg.Searches()
-	severity := levelInfo
-	if forbidsResends && callsApplication(cfg) && !mayBeHandler {
-		severity = levelWarn
+	// A list replaces the default one, and with it the statuses by which a proxy gives up on work that goes on.
+	if slices.Contains(resent, http.StatusBadGateway) || slices.Contains(resent, http.StatusGatewayTimeout) {
+		return []finding{subject.warn("a prompt "+formatStatuses(resent)+" is retried, "+
+			"although a proxy can answer 502 or 504 after the work was done", "set "+setting)}
 	}
 
-	return []finding{subject.newFinding(severity, message,
-		"unless the service has an inbox, set "+strings.Join(settings, " and ")+". A 503 for maintenance or overload can then cost "+
-			"a dead letter or a search ("+manual.Address+"docs/2-adopt/unchanged-application.md)")}
+	return []finding{subject.newFinding(levelInfo, "a prompt "+formatStatuses(resent)+" is retried, because it says that the work has failed",
+		"if the service can answer so after it has saved, set "+setting+". Each such error then costs a dead letter, "+
+			"also while its database is down ("+manual.Address+"docs/2-adopt/unchanged-application.md)")}
 }
 
 // blindlyResent returns the doubtful statuses that are retried, although no setting has chosen that.
 func blindlyResent(client *forward.Client, cfg *forward.Config) (resent []int) {
 	for status := firstDoubtful; status <= lastStatus; status++ {
-		if client.OutcomeOf(status) != forward.Unknown && !cfg.ListsStatus(status) {
+		if isDoubtful(status) && client.OutcomeOf(status) != forward.Unknown && !cfg.ListsStatus(status) {
 			resent = append(resent, status)
 		}
-	}
-
-	// A list that spares only 503 does so on purpose, as for an adapter.
-	if slices.Equal(resent, []int{http.StatusServiceUnavailable}) {
-		return nil
 	}
 	return resent
 }
 
-// safeUnknownList returns FORWARD_STATUS_UNKNOWN, extended by each doubtful status that no other list has.
-func safeUnknownList(client *forward.Client, cfg *forward.Config) string {
+// safeUnknownList returns FORWARD_STATUS_UNKNOWN, extended by each doubtful or added status that no other list has.
+func safeUnknownList(client *forward.Client, cfg *forward.Config, added ...int) string {
 	var statuses []int
 	for status := http.StatusOK; status <= lastStatus; status++ {
 		stays := cfg.ListsStatus(status) && client.OutcomeOf(status) == forward.Unknown
-		joins := !cfg.ListsStatus(status) && status >= firstDoubtful
+		joins := !cfg.ListsStatus(status) && (isDoubtful(status) || slices.Contains(added, status))
 		if stays || joins {
 			statuses = append(statuses, status)
 		}
 	}
 	return formatStatuses(statuses)
+}
+
+// isDoubtful spares 503, which is how maintenance answers. A time limit's 503 is unknown anyway, because it comes late.
+func isDoubtful(status int) bool {
+	return status >= firstDoubtful && status != http.StatusServiceUnavailable
 }
 
 // formatStatuses writes ascending statuses as a setting does, such as 501,505-599.

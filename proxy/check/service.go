@@ -69,7 +69,7 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 	findings = append(findings, suggest204(subject, client, &queue)...)
 
 	if options.dryRequest || callsApplication(cfg) {
-		findings = append(findings, suggestNoResends(subject, client, cfg)...)
+		findings = append(findings, noteRetriedErrors(subject, client, cfg)...)
 	}
 	if options.dryRequest {
 		findings = append(findings, checkHealthNeedsLogin(ctx, subject, client, cfg)...)

@@ -171,7 +171,7 @@ func retryAction() Command {
 		Arguments: "QUEUE [NAME]",
 		Short:     "put dead letters back into their queue",
 		Long: "Works as redrive does, but needs a selection and sends only one of equal copies.\n" +
-			"The service may already have processed messages with the reason unknown-outcome: check that first.",
+			"The service may already have processed messages with the reason unknown-outcome: check that first, and finish those with done.",
 		setup: setupRetryAction,
 	}
 }

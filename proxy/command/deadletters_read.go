@@ -71,6 +71,7 @@ func (c *deadLetterCall) printGroupTable(overview deadletters.Overview) error {
 		c.printf("%d more have other causes: narrow the selection to see them\n", overview.Ungrouped)
 	}
 	c.printf("\nList a group: %s\n", c.commandFor("list", "--group", overview.Groups[0].Key))
+	c.printHowToDecide(overview.UnknownOutcomes)
 
 	return err
 }
@@ -158,6 +159,7 @@ func (c *deadLetterCall) printListTable(listing deadletters.Listing) error {
 		c.printf("and %d more: --limit 0 lists all\n", more)
 	}
 	c.printf("\nShow one: %s\n", c.commandFor("show", listing.DeadLetters[0].Name.String()))
+	c.printHowToDecide(listing.UnknownOutcomes)
 
 	return err
 }
@@ -200,11 +202,11 @@ func showDeadLetter(ctx context.Context, c *deadLetterCall, bodyPath string) err
 		}
 	}
 
-	return c.printResult(detail, detailText(detail))
+	return c.printResult(detail, c.detailText(detail))
 }
 
 // detailText formats a dead letter for a terminal. It leaves out empty sections.
-func detailText(detail deadletters.Detail) string {
+func (c *deadLetterCall) detailText(detail deadletters.Detail) string {
 	summary := []deadletters.Field{
 		{Name: "ID", Value: answer.DisplayID(detail.ID)},
 		{Name: "reason", Value: detail.Reason},
@@ -223,6 +225,9 @@ func detailText(detail deadletters.Detail) string {
 	writeDetailSection(&text, "Headers that did not fit into the dead letter", detail.LeftOut)
 	writeDetailSection(&text, bodyTitle(detail.Body), cmp.Or(detail.Body.Readable(), "(empty)"))
 	writeDetailSection(&text, "Editing", strings.Join(editRuleLines(detail.Edit), "\n"))
+	if mayBeDone(detail) {
+		writeDetailSection(&text, "To do", c.howToDecide(detail.Name.String()))
+	}
 
 	return strings.TrimSuffix(text.String(), "\n")
 }

@@ -16,6 +16,7 @@ func forgetCommand() Command {
 		Arguments: "QUEUE [ID]",
 		Short:     "delete records, so that their messages count as new",
 		Long: `Lets a dead-lettered or delayed message be processed at once, and resets its attempts and unknown outcomes. Moves no message.
+After an unknown outcome, a duplicate can then repeat the work: use the actions done and retry of dead-letters instead.
 Needs --force if a request may be in flight, and --done if the message has succeeded.
 If a replica changes the record meanwhile, the record is checked again before it is deleted.
 

@@ -142,9 +142,10 @@ func (c *deadLetterCall) nextStep(dead deadletters.Summary, records []inspect.Re
 		return "fix the service and run " + command("retry") + ", or correct the message with " + command("edit")
 	case dedup.ReasonMissingID.String():
 		return "DEDUP_ID_FROM finds its ID now: run " + command("retry")
+	case dedup.ReasonUnknownOutcome.String():
+		return failure.CheckTheService + ". If so, run " + command(c.actionForFinishedWork()) + ". If not, run " + command("retry")
 	default: // without a record, an unknown outcome cannot be ruled out
-		return "check whether the service processed the message. If so, run " + command("discard") +
-			". If not, fix the cause and run " + command("retry")
+		return failure.CheckTheService + ". If so, run " + command("discard") + ". If not, fix the cause and run " + command("retry")
 	}
 }
 

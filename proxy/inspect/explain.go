@@ -7,10 +7,12 @@ import (
 	"unicode"
 
 	"rabbitonce/dedup"
+	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/internal/base/remedy"
+	"rabbitonce/proxy/internal/request/failure"
 )
 
 // locate explains to the operator where the message of a record may be now, and what happens next.
@@ -48,12 +50,27 @@ func locateProcessing(q config.Queue, record dedup.Record, now time.Time) string
 
 	case now.Before(record.Deadline):
 		return "unacknowledged in " + q.Name + ". Its replica is gone or cannot reach the store. " +
-			"The request may still be in flight, so it is not retried before its deadline"
+			"The request may still be in flight, so nothing happens before its deadline"
 
 	default:
 		return "in " + q.Name + ". Its replica is gone. " +
-			"The next delivery is claimed as another attempt, flagged Delivery-Outcome-Unknown. " +
+			"The next claim " + describeTakeover(q) + ". " +
 			"Otherwise, check that a replica is consuming. If the message has an expiration, it may have expired"
+	}
+}
+
+// describeTakeover says what the claim does that follows an expired one. It completes a sentence.
+func describeTakeover(q config.Queue) string {
+	policy := q.Forward.OnUnknown
+	setting := " (FORWARD_ON_UNKNOWN=" + string(policy) + ")"
+
+	switch {
+	case policy == forward.UnknownDeadLetter:
+		return "makes it a dead letter, because its outcome is unknown" + setting
+	case policy.Asks():
+		return "sends it again only if its work is not found" + setting
+	default:
+		return "sends it again within the retry limits, flagged Delivery-Outcome-Unknown" + setting
 	}
 }
 
@@ -68,7 +85,7 @@ func locateJob(q config.Queue, record dedup.Record, now time.Time) string {
 	}
 
 	return where + ". Its job is silent, but can still report. " +
-		"The next claim applies FORWARD_ON_UNKNOWN=" + string(q.Forward.OnUnknown) +
+		"The next claim " + describeTakeover(q) +
 		". Otherwise, check that a replica is consuming and has a free job slot"
 }
 
@@ -93,11 +110,10 @@ func locateDead(q config.Queue, record dedup.Record) string {
 	var where, restriction string
 	if q.DeadLetterMode == config.DeadLetterByReject { // a rejected message cannot carry its dead-id
 		where = "rejected, or about to be: routed by " + deadLetterLocation(q) + ", or dropped if there is none"
-		restriction = ". If put back, it is dead-lettered again until you run `rabbitonce forget`"
+		restriction = ". While this record exists, it is dead-lettered again if it is put back"
 	} else {
 		where = fmt.Sprintf("in %s with x-rabbitonce-dead-id %s, or on its way there", q.DeadLetterQueue, record.DeadID)
-		restriction = ", unless it was deleted. Only that dead letter can be retried: " +
-			"duplicates are dead-lettered until you run `rabbitonce forget`"
+		restriction = ", unless it was deleted. Only that dead letter can be retried: a duplicate becomes a dead letter too"
 	}
 
 	if record.EverUnknown {
@@ -127,7 +143,7 @@ func deadLetterRemedy(q config.Queue, messageID string, record dedup.Record, inM
 	}
 
 	if record.EverUnknown {
-		return "check whether the service processed the message. If so, " + discard + ". If not, " + retry
+		return failure.CheckTheService + ". If so, " + discard + ". If not, " + retry
 	}
 	return "fix the cause, then " + retry
 }
@@ -136,7 +152,6 @@ func deadLetterRemedy(q config.Queue, messageID string, record dedup.Record, inM
 func (r RecordInfo) Commands(q config.Queue) []remedy.Text {
 	commands := []remedy.Text{
 		remedy.Quoted(remedy.Command("inspect", []string{q.Name})),
-		remedy.Quoted(remedy.Command("forget", nil)),
 		remedy.Quoted(remedy.Command("forget", []string{q.Name, printableOr(r.ID, "ID")})),
 	}
 

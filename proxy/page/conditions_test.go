@@ -15,7 +15,6 @@ import (
 	"rabbitonce/proxy/internal/request/pace"
 	"rabbitonce/proxy/internal/request/proxyprobe"
 	"rabbitonce/proxy/internal/request/refusal"
-	"rabbitonce/proxy/internal/request/repeat"
 	"rabbitonce/proxy/internal/request/sharedid"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/status"
@@ -358,19 +357,13 @@ func conditionCases() map[string]conditionCase {
 			[]string{"messages share an ID", "type+message-id", "conflict-sent", "7 with only another routing key or type"},
 		},
 		"shared ID, long ago": {func(s snapshot) { s.SharedIDs = &sharedid.Report{Last: *ago(25 * time.Hour)} }, "", consumed, nil},
-		"repeated twice": {
-			func(s snapshot) {
-				timeout := repeat.Ending{Cause: repeat.Timeout, Took: time.Minute}
-				s.Repeats = repeat.Report{Last: *ago(time.Minute), Again: true, Endings: []repeat.Ending{timeout}}
-			},
+		"a slow resend": {
+			func(s snapshot) { s.SlowResend = &status.SlowResend{At: *ago(time.Minute), Took: time.Minute} },
 			"resent", consumed,
-			[]string{"Messages are sent again after unknown outcomes", "workers", "timed out after 1 min"},
+			[]string{"Messages are sent again after unknown outcomes", "same lock", "slow request took 1 min"},
 		},
-		"repeated after a crash": {
-			func(s snapshot) { s.LastRepeatAfterTakeover = ago(time.Minute) },
-			"repeated", consumed,
-			[]string{"Messages were sent again after a crash"},
-		},
+		"a slow resend, long ago": {func(s snapshot) { s.SlowResend = &status.SlowResend{At: *ago(time.Hour)} }, "", consumed, nil},
+		"resent after a crash":    {func(s snapshot) { s.LastRepeatAfterTakeover = ago(time.Minute) }, "", consumed, nil},
 
 		"a stop outlasted the TTL": {
 			dropped(time.Minute), "dropped", consumed,

@@ -11,8 +11,8 @@ import (
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/replicas"
-	"rabbitonce/proxy/internal/request/repeat"
 	"rabbitonce/proxy/internal/request/symptom"
+	"rabbitonce/proxy/internal/request/unknown"
 	"rabbitonce/proxy/jobs"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/delivery"
@@ -39,7 +39,7 @@ type Queue struct {
 	log       *slog.Logger
 	warnings  *warning.Board
 	client    *forward.Client
-	load      *repeat.Load
+	load      *unknown.Load
 	loop      *consumer.Loop
 	outages   *outage.Watch
 	source    *consumer.Source
@@ -51,7 +51,7 @@ type Queue struct {
 	longWork  *longwork.Handler   // nil without FORWARD_WORK_MAX
 	workQueue *longwork.WorkQueue // likewise
 
-	shutdownGrace time.Duration // of the process, for the advice on repeats
+	shutdownGrace time.Duration // of the process, for the advice on unknown outcomes
 
 	sourceFailover *failover.Watch    // nil if RABBITMQ_URL has one host
 	workFailover   *failover.Watch    // also nil without FORWARD_WORK_MAX

@@ -18,9 +18,9 @@ import (
 	"rabbitonce/proxy/internal/request/backlog"
 	"rabbitonce/proxy/internal/request/drops"
 	"rabbitonce/proxy/internal/request/refusal"
-	"rabbitonce/proxy/internal/request/repeat"
 	"rabbitonce/proxy/internal/request/search"
 	"rabbitonce/proxy/internal/request/symptom"
+	"rabbitonce/proxy/internal/request/unknown"
 	"rabbitonce/proxy/pipeline/internal/batching"
 	"rabbitonce/proxy/pipeline/internal/consumer"
 	"rabbitonce/proxy/pipeline/internal/delivery"
@@ -65,7 +65,7 @@ type Shared struct {
 	cluster    *failover.Cluster  // nil if RABBITMQ_URL has one host
 	balancer   *failover.Balancer // nil if it has several
 
-	loads map[string]*repeat.Load // by the address of a service
+	loads map[string]*unknown.Load // by the address of a service
 }
 
 // NewQueue builds a queue with the features that its settings call for, and registers its metrics. It opens no

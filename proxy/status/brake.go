@@ -94,7 +94,7 @@ func brakeOn(s *Snapshot) *Notice {
 		Since:     state.Since,
 	}
 	if why := state.Failure.WhyUnknown; why.IsOwnLimit() {
-		notice.Advice = remedy.Prose(s.Repeats.Settings.Advice(why)) + commands
+		notice.Advice = remedy.Prose(s.Limits.Advice(why)) + commands
 	}
 	if state.Holds == "retries" {
 		notice.Severity = SeverityWarning // new messages are not slowed down

@@ -2,25 +2,26 @@ package status
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/internal/base/remedy"
 	"rabbitonce/proxy/internal/request/failure"
+	"rabbitonce/proxy/internal/request/unknown"
 )
 
 // ConditionDeadLetters names the condition of a queue whose dead letters need an operator.
 const ConditionDeadLetters = "dead-letters"
 
 // DeadLetterRemedy says how to deal with the dead letters of QUEUE.
-const DeadLetterRemedy = "rabbitonce console shows them by cause in a browser, where you can retry, " +
+const DeadLetterRemedy remedy.Text = "`rabbitonce console` shows them by cause in a browser, where you can retry, " +
 	"correct or discard them. " +
-	"In a terminal, rabbitonce dead-letters QUEUE does that. " +
-	"If the reason is unknown-outcome, first check whether the service did the work."
-
-func deadLetterAdvice() remedy.Text {
-	return remedy.Restore(DeadLetterRemedy, "`rabbitonce console`", "`rabbitonce dead-letters QUEUE`")
-}
+	"In a terminal, `rabbitonce dead-letters QUEUE` does that. " +
+	"Decide about each one with the reason unknown-outcome, because a retry can repeat its work. " +
+	failure.LookInTheService +
+	" If it is there, run `rabbitonce dead-letters done QUEUE --id ID --reason unknown-outcome`. " +
+	"If it is missing, run `rabbitonce dead-letters retry QUEUE --id ID --reason unknown-outcome`."
 
 const rejectModeEffect = "The broker sent them to the queue's dead-letter exchange (DEADLETTER_MODE=reject). " +
 	"If it could not route them to a queue, it has dropped them."
@@ -28,8 +29,8 @@ const rejectModeEffect = "The broker sent them to the queue's dead-letter exchan
 const rejectModeRemedy remedy.Text = "`rabbitonce inspect QUEUE` shows the reasons of this replica's dead letters that have an ID. " +
 	"Check that this exchange routes the key QUEUE to a queue: a retried or redriven message has that key. " +
 	"With RABBITMQ_MANAGEMENT_URL, `rabbitonce check` names a missing binding. " +
-	"Fix the cause, then run `rabbitonce redrive QUEUE --from NAME` with the name of that queue. " +
-	"If a reason is unknown-outcome, first check whether the service did the work."
+	"If a reason is unknown-outcome, first look in the service, and do what `rabbitonce inspect QUEUE ID` says. " +
+	"For the others, fix the cause, then run `rabbitonce redrive QUEUE --from NAME` with the name of that queue."
 
 // deadLetters returns a notice if the dead-letter queue holds messages. If the depth of that queue is unknown, this
 // replica's recent dead letters decide instead.
@@ -44,7 +45,7 @@ func deadLetters(s *Snapshot) *Notice {
 	notice := &Notice{
 		What:      "messages were dead-lettered in the last 15 minutes",
 		Meanwhile: "The dead-letter queue keeps each message with its reason.",
-		Advice:    deadLetterAdvice(),
+		Advice:    DeadLetterRemedy,
 	}
 	if areWaiting {
 		notice.What = "dead letters are waiting"
@@ -60,12 +61,39 @@ func deadLetters(s *Snapshot) *Notice {
 		notice.Meanwhile = rejectModeEffect
 		notice.Advice = rejectModeRemedy
 	case s.Reasons[dedup.ReasonConflict.String()] > 0:
-		notice.Advice += " If it is conflict, compare the message with the first that had its ID. " +
+		notice.Advice += " If the reason is conflict, compare the message with the first that had its ID. " +
 			failure.ConflictAdvice + "."
 	}
 
-	notice.Advice += s.healthPathAdvice()
+	notice.Advice += s.preventionAdvice() + s.healthPathAdvice()
 	return notice
+}
+
+// preventionAdvice returns sentences to append to a remedy, which say how to avoid the unknown outcomes among this
+// replica's latest dead letters. It returns "" if it knows of none.
+func (s *Snapshot) preventionAdvice() remedy.Text {
+	var causes []unknown.Cause
+	for _, f := range s.latestDeadLetters() {
+		causes = append(causes, f.Failure.WhyUnknown)
+	}
+
+	advice := s.Limits.Advice(causes...)
+	if advice == "" {
+		return ""
+	}
+	return remedy.Prose(" Then remove the cause of the unknown outcomes. " + advice)
+}
+
+// latestDeadLetters returns those of this replica that may still be waiting. The list of failures also keeps the ones
+// that an operator has removed.
+func (s *Snapshot) latestDeadLetters() []RecentFailure {
+	isOther := func(f RecentFailure) bool { return f.Failure.Kind != failure.DeadLetter }
+	listed := slices.DeleteFunc(slices.Clone(s.Failures), isOther)
+
+	if s.DeadLettersWaiting == nil {
+		return slices.DeleteFunc(listed, func(f RecentFailure) bool { return !f.isRecent() })
+	}
+	return listed[:min(len(listed), *s.DeadLettersWaiting)]
 }
 
 // describeDeadLetterCount says how many dead letters wait, and what that count covers. The count must be known.

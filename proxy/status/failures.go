@@ -10,7 +10,7 @@ import (
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/internal/request/proxyprobe"
 	"rabbitonce/proxy/internal/request/refusal"
-	"rabbitonce/proxy/internal/request/repeat"
+	"rabbitonce/proxy/internal/request/unknown"
 )
 
 // The conditions in this file are messages that fail or hang.
@@ -43,7 +43,7 @@ func unclaimableMessages(s *Snapshot) *Notice {
 
 // timeoutAdvice never advises a higher concurrency, which multiplies the work if requests time out in line.
 func (s *Snapshot) timeoutAdvice() remedy.Text {
-	return remedy.Prose(s.Repeats.Settings.Advice(repeat.Timeout)) +
+	return remedy.Prose(s.Limits.Advice(unknown.Timeout)) +
 		" If they never end, keep the timeout, and check the service for a lock, a full pool or a slow database. " +
 		"`rabbitonce inspect QUEUE` lists the requests in flight."
 }
@@ -69,7 +69,7 @@ func hangingRequests(s *Snapshot) *Notice {
 		notice.Severity = SeverityInfo
 		notice.What = "messages wait behind long requests"
 		notice.Advice = "Nothing, if the work takes this long. Raise FORWARD_CONCURRENCY only if the service has idle workers: " +
-			"requests that wait for a worker can time out, and run twice. " +
+			"requests that wait for a worker can time out, and still run. " +
 			"`rabbitonce inspect QUEUE` lists the requests in flight."
 	}
 	return notice
@@ -90,8 +90,8 @@ func (s *Snapshot) succeededInLastMinute() bool { return s.Recent.Rates[TallyDon
 
 const retriesRemedy remedy.Text = "`rabbitonce inspect QUEUE` lists them with their reasons. " +
 	"If the service failed or deferred them (5xx, 429, 503), " +
-	"check its log. Messages of a killed replica are retried automatically after the request timeout, " +
-	"or with a search up to three minutes later."
+	"check its log. Messages of a killed replica wait until their claims expire, " +
+	"or with a search up to three minutes longer. By default, they then become dead letters (FORWARD_ON_UNKNOWN)."
 
 // onlyRetries returns a notice if messages wait for a retry and none succeeds. The brake has its own notice.
 func onlyRetries(s *Snapshot) *Notice {
@@ -111,7 +111,7 @@ func onlyRetries(s *Snapshot) *Notice {
 
 	notice := &Notice{
 		What:      "no message succeeded in the last minute, and messages wait for their next attempt",
-		Meanwhile: "Each message is retried with growing pauses.",
+		Meanwhile: "A failed or deferred message is retried with growing pauses.",
 		Advice:    retriesRemedy + s.healthPathAdvice(),
 	}
 

@@ -83,7 +83,7 @@ func (n Notice) RemedyFor(queue string) string {
 
 // AdviceFor is RemedyFor with the commands marked.
 func (n Notice) AdviceFor(queue string) remedy.Text {
-	advice := remedy.Restore(n.Remedy, n.Advice, deadLetterAdvice()).ForQueue(queue)
+	advice := remedy.Restore(n.Remedy, n.Advice, DeadLetterRemedy).ForQueue(queue)
 	if n.Command != "" {
 		advice += " " + remedy.Shell(n.Command)
 	}
@@ -132,7 +132,7 @@ var conditions = slices.Concat(holds, []Condition{
 	{"unclaimable", SeverityWarning, unclaimableMessages, "runbooks/RabbitonceUnclaimable.md"},
 	{"set-aside", SeverityWarning, setAsideMessages, "5-reference/sizing.md#large-messages"},
 	{"unlisted-2xx", SeverityWarning, unlistedAnswers, "3-run/troubleshooting.md#work-is-done-twice"},
-	{"resent", SeverityWarning, resentInDoubt, "runbooks/RabbitonceUnknownOutcomes.md"},
+	{"resent", SeverityWarning, slowResend, "runbooks/RabbitonceUnknownOutcomes.md"},
 	{"hanging", SeverityWarning, hangingRequests, "3-run/troubleshooting.md#it-is-slow"},
 	{"slow-failures", SeverityWarning, slowFailures, "3-run/troubleshooting.md#it-is-slow"},
 	{"slow-store", SeverityWarning, storeLimitsSpeed, "5-reference/sizing.md#a-slow-store"},
@@ -150,7 +150,6 @@ var conditions = slices.Concat(holds, []Condition{
 	{"other-consumers", SeverityWarning, otherConsumers, "runbooks/RabbitonceOtherConsumer.md"},
 	{"duplicates", SeverityInfo, onlyDuplicates, "3-run/replays.md#if-the-replay-came-first"},
 	{"missing-id", SeverityWarning, missingIDObserved, "5-reference/message-ids.md#missing-ids"},
-	{"repeated", SeverityWarning, repeatedAfterTakeover, "runbooks/RabbitonceUnknownOutcomes.md"},
 	{ConditionMissingIDChosen, SeverityInfo, missingIDChosen, "5-reference/message-ids.md#missing-ids"},
 	{"hint", SeverityWarning, settingHint, "3-run/troubleshooting.md#requests-fail"},
 })

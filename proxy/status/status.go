@@ -9,9 +9,9 @@ import (
 	"rabbitonce/proxy/internal/request/drops"
 	"rabbitonce/proxy/internal/request/duplicaterun"
 	"rabbitonce/proxy/internal/request/failure"
-	"rabbitonce/proxy/internal/request/repeat"
 	"rabbitonce/proxy/internal/request/sharedid"
 	"rabbitonce/proxy/internal/request/symptom"
+	"rabbitonce/proxy/internal/request/unknown"
 )
 
 // Status is the response of /status.
@@ -93,10 +93,11 @@ type Queue struct {
 	WithoutID *WithoutID       `json:"forwarded_without_id,omitempty"` // nil until a message is forwarded without an ID
 	SharedIDs *sharedid.Report `json:"shared_ids,omitempty"`           // nil until different messages have the same ID
 
-	LastRepeatAfterTakeover *time.Time `json:"last_repeat_after_takeover,omitempty"` // nil until a crash may have doubled work
+	LastRepeatAfterTakeover *time.Time `json:"last_repeat_after_takeover,omitempty"` // nil until a message is resent after a crash
 
-	Repeats repeat.Report `json:"-"` // after other unknown outcomes
-	Drops   drops.Report  `json:"-"` // by the queue's TTL or length limit
+	SlowResend *SlowResend      `json:"-"` // nil until a search may have missed work
+	Limits     unknown.Settings `json:"-"` // for the advice on unknown outcomes
+	Drops      drops.Report     `json:"-"` // by the queue's TTL or length limit
 
 	// LastSkippedEmptyBody is nil until hash makes a duplicate of a message without a body.
 	LastSkippedEmptyBody *time.Time `json:"last_skipped_empty_body,omitempty"`

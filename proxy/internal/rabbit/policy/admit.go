@@ -46,7 +46,7 @@ func (g *Guard) Admit(ctx context.Context, queue string, size int, publish func(
 	// Refuse with the danger that describes the exceeded limit. If there is room, exceededKey is "" and matches none.
 	for _, danger := range verdict.Dangers {
 		if danger.Queue == queue && danger.Key == exceededKey {
-			return fmt.Errorf("the queue %s seems full: redrive or delete dead letters, or change its limit, because %w",
+			return fmt.Errorf("the queue %s seems full: work off its dead letters, or change its limit, because %w",
 				queue, danger)
 		}
 	}

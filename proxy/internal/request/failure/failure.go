@@ -8,7 +8,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/request/repeat"
+	"rabbitonce/proxy/internal/request/unknown"
 )
 
 // Kind is what kept a message from succeeding.
@@ -49,8 +49,8 @@ type Failure struct {
 	Status  int
 	InDoubt bool // see ReasonName
 
-	// WhyUnknown is set for a request with an unknown outcome.
-	WhyUnknown repeat.Cause
+	// WhyUnknown is set for a request with an unknown outcome, and for its dead letter.
+	WhyUnknown unknown.Cause
 	// Scheduled means that the service has asked for the message at a later time, which is no sign of trouble.
 	Scheduled bool
 	// Braked means that the brake has held the retry, which then waits for its turn.
@@ -65,7 +65,7 @@ func OfRequest(result forward.Result) Failure {
 		Kind:       Request,
 		Outcome:    result.Outcome,
 		Status:     result.Status,
-		WhyUnknown: repeat.CauseOf(result),
+		WhyUnknown: unknown.CauseOf(result),
 		Scheduled:  result.RetryAfter > 0 && !unavailable,
 	}
 }

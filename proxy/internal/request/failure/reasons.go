@@ -4,13 +4,20 @@ import (
 	"cmp"
 )
 
+// LookInTheService is the first step with a dead letter whose outcome is unknown. A request can outlive its timeout, so
+// an early look may miss work that is saved later.
+const LookInTheService = "Let the service finish its running requests, and then look there for the message's work."
+
+// CheckTheService is the same step, as a clause that "If so" can follow.
+const CheckTheService = "check whether the service processed the message, once it has finished its running requests"
+
 // reasonTexts say what happened, and what helps, for each of republish.RedriveReasons.
 var reasonTexts = map[string]string{
 	"rejected":           "The service refused the message. Correct it, or fix the service and retry.",
 	"attempts-exhausted": "Every attempt failed (RETRY_MAX_ATTEMPTS). Fix the service, then retry.",
 	"max-age":            "The message became too old (RETRY_MAX_AGE). Retry it when the service is ready.",
-	"unknown-outcome": "The service may have done the work. " +
-		"Check there first, then mark the message as done or retry it.",
+	"unknown-outcome": "The service may have done the work. " + LookInTheService +
+		" If it is there, mark the message as done. If it is missing, retry it.",
 	"missing-id": "DEDUP_ID_FROM found no ID. Correct that setting and retry, or send the message under a new ID.",
 	"conflict":   "Another message had this ID, with a different body, routing key or type. " + ConflictAdvice + ".",
 	ConflictSent: "This is a copy: observe mode has sent the message, although another had its ID. " + ConflictSentAdvice + ".",

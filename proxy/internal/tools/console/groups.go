@@ -50,12 +50,15 @@ func groupRow(group deadletters.Group, parent *selection) g.Node {
 		buttons = selected.groupButtons(group.Count, cause)
 	}
 
+	needsDecision := isUnknownOutcome(group.Reason) && group.Cause != "" // without a cause, the title has the advice
+
 	return h.Li(
 		h.Span(h.Class("count"), g.Text(format.Number(group.Count))),
 		h.Div(h.Class("who"),
 			title,
 			h.Small(reasonTag(group.Reason, group.Status), g.Text(formatPeriod(group))),
 			g.If(len(group.Events) > 0, h.P(h.Class("detail"), events)),
+			g.If(needsDecision, h.P(h.Class("detail"), g.Text(failure.ExplainReason(group.Reason)))),
 		),
 		buttons,
 	)

@@ -88,6 +88,8 @@ type Overview struct {
 	Groups    []Group `json:"groups"`
 	Total     int     `json:"total"`     // dead letters, without copies
 	Ungrouped int     `json:"ungrouped"` // how many of Total are in no group, because maxGroups was reached
+
+	UnknownOutcomes int `json:"-"` // how many of Total have the reason unknown-outcome
 	Scan
 }
 
@@ -108,10 +110,11 @@ func (q *Queue) Groups(ctx context.Context, selector Selector, onProgress Progre
 	})
 
 	return Overview{
-		Groups:    collector.groups,
-		Total:     collector.seen.Count,
-		Ungrouped: collector.ungrouped,
-		Scan:      scan,
+		Groups:          collector.groups,
+		Total:           collector.seen.Count,
+		Ungrouped:       collector.ungrouped,
+		UnknownOutcomes: collector.seen.unknownOutcomes,
+		Scan:            scan,
 	}, err
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/internal/base/event"
 	"rabbitonce/proxy/internal/base/format"
@@ -65,6 +66,8 @@ type Listing struct {
 	DeadLetters []Summary `json:"letters"`
 	Total       int       `json:"total"` // all that are selected, counted as in a Selection
 	Rows        int       `json:"-"`     // of all pages together: one for each name
+
+	UnknownOutcomes int `json:"-"` // how many of Total have the reason unknown-outcome
 	Scan
 }
 
@@ -110,9 +113,10 @@ type pageCollector struct {
 	offset int
 	limit  int // 0 is unlimited
 
-	candidates []Summary      // includes all that can be on the page or before it
-	copies     map[Name]int32 // how often each name was seen
-	total      int
+	candidates      []Summary      // includes all that can be on the page or before it
+	copies          map[Name]int32 // how often each name was seen
+	total           int
+	unknownOutcomes int // of total
 }
 
 func newPageCollector(offset, limit int) *pageCollector {
@@ -127,10 +131,11 @@ func newPageCollector(offset, limit int) *pageCollector {
 // listing returns the result of the scan that has filled c.
 func (c *pageCollector) listing(scan Scan) Listing {
 	return Listing{
-		DeadLetters: c.page(),
-		Total:       c.total,
-		Rows:        len(c.copies),
-		Scan:        scan,
+		DeadLetters:     c.page(),
+		Total:           c.total,
+		Rows:            len(c.copies),
+		UnknownOutcomes: c.unknownOutcomes,
+		Scan:            scan,
 	}
 }
 
@@ -142,6 +147,9 @@ func (c *pageCollector) add(dead republish.DeadLetter) {
 	isFirst := c.copies[name] == 1
 	if isFirst || letter.HasAmbiguousName(dead) {
 		c.total++
+		if letter.HasReason(dead, dedup.ReasonUnknownOutcome) {
+			c.unknownOutcomes++
+		}
 	}
 	if !isFirst {
 		return

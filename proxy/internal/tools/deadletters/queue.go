@@ -105,6 +105,11 @@ func (q *Queue) DeadLetterQueue() string { return q.settings.DeadLetterQueue }
 // Retention returns how long the store keeps the records of the source queue.
 func (q *Queue) Retention() time.Duration { return q.settings.Dedup.Retention }
 
+// CanRecordSuccess reports whether MarkDone can reach the records. Those in memory belong to the running process.
+func (q *Queue) CanRecordSuccess() bool {
+	return q.store != nil || q.cfg.Dedup.Store != dedup.StoreMemory
+}
+
 // ReturnWarning says why the broker may drop a message that fails again after Retry or Edit, or returns "".
 // Show the warning before those actions.
 func (q *Queue) ReturnWarning(ctx context.Context) string {

@@ -106,6 +106,6 @@ func (p *Publisher) ReturnCompressed(drainCtx context.Context, m *message.Messag
 		Reason:     dedup.ReasonRejected,
 		DeadID:     m.DeadID(),
 		KeepRecord: true,
-		Problem:    "this dead letter was moved back with its body still compressed: put it back with rabbitonce redrive",
+		Problem:    "this dead letter was moved back with its body still compressed: retry it by its name with rabbitonce dead-letters",
 	})
 }

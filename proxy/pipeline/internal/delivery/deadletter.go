@@ -61,8 +61,10 @@ func (r *Recorder) newDeadLetter(reason dedup.Reason, result *forward.Result) me
 		deadLetter.Status = result.Status
 		deadLetter.Response = result.Response()
 		deadLetter.Problem = answer.ErrText(result.Err)
+		deadLetter.WhyUnknown = r.attempt.deliverer.whyUnknown(*result)
 	} else {
 		r.attempt.addLastAnswer(&deadLetter)
+		r.attempt.explainMissingAnswer(&deadLetter)
 	}
 
 	if r.attempt.missesSearch() {
@@ -147,6 +149,7 @@ func (r *Recorder) republishUnlessDone(dead FinalRecord) message.Next {
 		Response:   dead.Report,
 	}
 	a.addLastAnswer(&deadLetter)
+	a.explainMissingAnswer(&deadLetter)
 	if found {
 		deadLetter.Problem = objection.Error()
 	}
@@ -217,6 +220,7 @@ func (r *Recorder) deadLetterUnclaimed(reason dedup.Reason, result forward.Resul
 		Response:   result.Response(),
 		Problem:    answer.ErrText(result.Err),
 		KeepRecord: true,
+		WhyUnknown: d.whyUnknown(result),
 	}
 	if m.Key != "" && d.Resolver.Provisional() {
 		// After a redrive, the resolver is asked only about a message that has a dead-id.

@@ -138,7 +138,7 @@ func (s *Sender) newRequest(attemptNumber int, outcomeUnknown bool) (*forward.Re
 		request.Lease = a.Claim.Lease
 		request.Permit = s.checkLease
 	}
-	if a.tookOver() || a.unknownOutcomes() > 0 {
+	if a.tookOver() || a.resendsAfterSlowRequest() {
 		request.Sent = a.reportSentRepeat // this replica may crash before the answer, too
 	}
 	return request, nil

@@ -1,9 +1,6 @@
 package delivery
 
-import (
-	"rabbitonce/forward"
-	"rabbitonce/proxy/internal/request/repeat"
-)
+import "rabbitonce/forward"
 
 // A lock can outlast the wait for a late commit (slowrequest.go). The search then finds nothing, the resend waits for
 // the same lock, and both requests are saved. The only sign of that is a resend that is slow too. This file reports it,
@@ -36,6 +33,6 @@ func (a *Attempt) reportSlowResend(result forward.Result) {
 	mayHaveSaved := result.Outcome == forward.Done || result.Outcome == forward.Unknown
 	isInvalid := a.rejections.count > 0 && d.Cfg.Forward.IsDoubtfulRejection(result)
 	if mayHaveSaved && !isInvalid {
-		d.Telemetry.Repeats.Note(a.unknownOutcomes(), repeat.Ending{Cause: repeat.SlowResend, Took: result.Elapsed})
+		d.Telemetry.NoteSlowResend(result.Elapsed)
 	}
 }

@@ -1,5 +1,17 @@
 package delivery
 
+func (a *Attempt) tookOver() bool { return a.Claim.Lease != nil && a.Claim.Lease.TookOver() }
+
+// reportSentRepeat reports a request that follows a crash or a slow request, as soon as it has left.
+func (a *Attempt) reportSentRepeat() {
+	if a.tookOver() {
+		a.reportTakeover(StepPost)
+	}
+	if a.resendsAfterSlowRequest() {
+		a.deliverer.Telemetry.ResentAfterSearch(a.Message, a.Claim.Record.Attempts)
+	}
+}
+
 // reportTakeover reports the unknown outcome of the expired claim that this attempt has taken over, if there is one.
 // next is what the attempt has made of it: StepPost, StepSucceed or StepDeadLetter. Only the first call reports.
 //

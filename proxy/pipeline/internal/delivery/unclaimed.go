@@ -76,7 +76,6 @@ func (r *Recorder) recordUnclaimed(decision Decision, result forward.Result, beg
 
 	r.noteRetry(result, m.Unclaimed, retryLater.Delay)
 	r.noteDeferral(decision, m.Unclaimed)
-	r.attempt.reportDueRepeat(result, m.Unclaimed)
 	switch decision.recordedClass() {
 	case dedup.WaitDeferred:
 		m.Unclaimed.Deferred++

@@ -9,9 +9,9 @@ import (
 // or is cut off at shutdown. The service may have done the work, so the outcome is unknown, not failed. It is logged as
 // a warning, recorded, and counted as an attempt and towards the brake. Then FORWARD_ON_UNKNOWN applies:
 //
-//   - retry, the default: POST again with Delivery-Outcome-Unknown: true. Past FORWARD_UNKNOWN_MAX, RETRY_MAX_ATTEMPTS
-//     or RETRY_MAX_AGE the message is dead-lettered instead.
-//   - deadletter: dead-letter at once. The record is kept, so no duplicate is POSTed either.
+//   - deadletter, the default: dead-letter at once. The record is kept, so no duplicate is POSTed either.
+//   - retry: POST again with Delivery-Outcome-Unknown: true. Past FORWARD_UNKNOWN_MAX, RETRY_MAX_ATTEMPTS or
+//     RETRY_MAX_AGE the message is dead-lettered instead.
 //   - lookup, table: the next attempt asks the Resolver first (lookup.run). A message without a claim is dead-lettered.
 //
 // The next attempt starts after a step of RETRY_BACKOFF, and never before the deadline of the earlier request

@@ -7,6 +7,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/internal/request/failure"
+	"rabbitonce/proxy/internal/request/unknown"
 	"rabbitonce/proxy/republish"
 )
 
@@ -24,6 +25,8 @@ type DeadLetter struct {
 	NotFound   bool // see searched.NotFoundHeader
 
 	OutcomesKnown bool // see OutcomesKnownHeader; set when the dead letter is published
+
+	WhyUnknown unknown.Cause // for the advice of this replica; not stored
 }
 
 // Cause returns the reason as text, with the status of the last response if there was a response.

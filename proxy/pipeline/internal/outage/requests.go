@@ -161,7 +161,7 @@ func (w *Watch) explainSuspect(ctx context.Context, result forward.Result) deliv
 		return delivery.CauseRequest
 	}
 
-	wouldDeadLetterAll := w.probe.DeadLettersAtOnce() != ""
+	wouldDeadLetterAll := w.probe.DeadLettersAtOnce()
 	if wouldDeadLetterAll && ctx.Err() == nil { // an interrupted probe is no sign of an outage
 		w.presumeOutage()
 		return delivery.CauseOutage

@@ -62,7 +62,7 @@ func (f *Failures) Add(m *message.Message, attempts int, why failure.Failure, re
 
 // AddDeadLetter lists a message that is not retried. kind says whether its dead letter has been published yet.
 func (f *Failures) AddDeadLetter(m *message.Message, dead message.DeadLetter, kind failure.Kind) {
-	why := failure.Failure{Kind: kind, Reason: dead.Reason, Status: dead.Status, InDoubt: dead.InDoubt}
+	why := failure.Failure{Kind: kind, Reason: dead.Reason, Status: dead.Status, InDoubt: dead.InDoubt, WhyUnknown: dead.WhyUnknown}
 	f.Add(m, dead.Attempts, why, dead.Response, 0)
 }
 

@@ -24,9 +24,9 @@ import (
 	"rabbitonce/proxy/internal/base/warning"
 	"rabbitonce/proxy/internal/request/duplicaterun"
 	"rabbitonce/proxy/internal/request/failure"
-	"rabbitonce/proxy/internal/request/repeat"
 	"rabbitonce/proxy/internal/request/symptom"
 	"rabbitonce/proxy/pipeline/internal/message"
+	"rabbitonce/proxy/status"
 )
 
 // rebusDeferrals is the header in which Rebus counts how often a handler has sent its message back for later.
@@ -36,7 +36,6 @@ const rebusDeferrals = "rbs2-defer-count"
 type Telemetry struct {
 	Failures     Failures
 	DuplicateRun duplicaterun.Watch
-	Repeats      repeat.Watch
 
 	cfg           *config.Queue
 	log           *slog.Logger
@@ -60,6 +59,7 @@ type Telemetry struct {
 	loggedFirstSuccess sync.Once
 
 	lastRepeatAfterTakeover atomic.Pointer[time.Time]
+	slowResend              atomic.Pointer[status.SlowResend]
 
 	// These warnings are logged only once.
 	warnOf202   atomic.Bool // set with long work, until the warning is logged

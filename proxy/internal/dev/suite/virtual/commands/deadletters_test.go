@@ -13,9 +13,8 @@ import (
 // recordDeadLetters is record in a world with a replica and four dead letters of three causes.
 func recordDeadLetters(t *testing.T, name string, story func(*terminal)) {
 	t.Helper()
-	options := world.Options{Environ: []string{"FORWARD_ON_UNKNOWN=deadletter"}}
 
-	record(t, name, options, func(term *terminal) {
+	record(t, name, world.Options{}, func(term *terminal) {
 		term.Script("order-1", world.Reply{Status: 422, Body: `{"error":"customer 17 does not exist"}`}, world.Reply{})
 		term.Script("order-2", world.Reply{Status: 422, Body: `{"error":"customer 23 does not exist"}`}, world.Reply{})
 		term.Script("order-3", world.Reply{Status: 400, Body: "the amount is negative"})
@@ -121,6 +120,50 @@ func TestMarkingDeadLettersAsDone(t *testing.T) {
 
 		term.note("The outcome of order-3 is known.")
 		term.run("dead-letters done orders --id order-3 --yes")
+	})
+}
+
+func TestClearingTheDeadLettersOfACrashByWhatIsPrinted(t *testing.T) {
+	record(t, "dead_letters_crash", world.Options{}, func(term *terminal) {
+		term.mask(`(dead-id[ ",]+)[0-9a-f]{16}`, "${1}<dead-id>")
+		term.Script("saved", world.Reply{Hang: true})
+		term.Script("lost", world.Reply{Hang: true}, world.Reply{})
+
+		killed := term.start("killed")
+		for _, id := range []string{"saved", "lost"} {
+			term.Publish(id)
+			term.wait(time.Second)
+		}
+		killed.Kill()
+		term.start("second")
+		term.wait(3 * time.Minute)
+
+		term.note(`A replica was killed during two requests. The service has done the work of "saved" only.`)
+		term.run("inspect orders")
+		groups := term.run("dead-letters orders")
+		term.follow(groups, "List a group:")
+
+		saved := term.run("dead-letters show orders --id saved")
+		term.answer("y", term.suggestion(saved, "If the work is there:"))
+		term.follow(term.run("dead-letters show orders --id lost"), "If it is missing:")
+
+		term.Publish("saved", "lost")
+		term.wait(time.Minute)
+		term.WantDeadLetters()
+		term.Want("requests of the saved order", len(term.Requests("saved")), 1)
+		term.Want("requests of the lost order", len(term.Requests("lost")), 2)
+	})
+}
+
+func TestWithoutASharedStoreFinishedWorkIsDiscarded(t *testing.T) {
+	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
+		w.Script("order", world.Reply{Drop: true})
+		w.Start("first")
+		w.Publish("order")
+		time.Sleep(time.Minute)
+
+		shown := w.Command("dead-letters", "show", world.Queue, "--id", "order").Stdout
+		must.Contain(t, shown, "If the work is there: rabbitonce dead-letters discard")
 	})
 }
 

@@ -43,7 +43,7 @@ type mask struct {
 // record runs a story in a world with these settings, and compares its transcript with testdata/NAME.txt.
 func record(t *testing.T, name string, options world.Options, story func(*terminal)) {
 	t.Helper()
-	options.Environ = append([]string{world.SharedStore}, options.Environ...)
+	options.Environ = append([]string{world.SharedStore, world.DefaultPolicy}, options.Environ...)
 
 	var term *terminal
 	world.Run(t, options, func(t *testing.T, w *world.World) {
@@ -168,13 +168,19 @@ func (term *terminal) interrupt(after time.Duration, line string) {
 // follow runs the command line that an earlier command has suggested after a text.
 func (term *terminal) follow(earlier world.Result, text string) world.Result {
 	term.t.Helper()
+	return term.run(term.suggestion(earlier, text))
+}
+
+// suggestion returns the command line that an earlier command has printed after a text, without the program's name.
+func (term *terminal) suggestion(earlier world.Result, text string) string {
+	term.t.Helper()
 	suggestion := regexp.MustCompile(regexp.QuoteMeta(text) + " *`?rabbitonce ([^`\n]+)")
 
 	match := suggestion.FindStringSubmatch(earlier.Stdout + earlier.Stderr)
 	if match == nil {
 		term.t.Fatalf("no command is suggested after %q in:\n%s", text, term.masked())
 	}
-	return term.run(match[1])
+	return match[1]
 }
 
 // parseLine returns the call for a command line, and the line as an operator types it.

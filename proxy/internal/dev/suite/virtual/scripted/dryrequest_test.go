@@ -26,7 +26,7 @@ func TestTheDryRequestIsNotSentWhileASettingIsInvalid(t *testing.T) {
 }
 
 func TestCheckSaysWhatMayBeResentWithoutSendingAMessage(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
 		w.HandleGet(world.Always(world.Reply{Status: http.StatusNotFound, Header: http.Header{"Server": {"nginx"}}}))
 
 		for _, c := range []struct {
@@ -36,7 +36,7 @@ func TestCheckSaysWhatMayBeResentWithoutSendingAMessage(t *testing.T) {
 			{"FORWARD_METHOD=PUT", "nginx can repeat a PUT", true},
 			{"FORWARD_METHOD=DELETE", "nginx can repeat a DELETE", true},
 			{"FORWARD_METHOD=POST", "nginx can repeat", false},
-			{"FORWARD_BODY=form:a={id}", "FORWARD_STATUS_UNKNOWN=499-599", true},
+			{"FORWARD_BODY=form:a={id}", "FORWARD_STATUS_UNKNOWN=499-502,504-599", true},
 			{"FORWARD_BODY=raw", "FORWARD_STATUS_UNKNOWN", false},
 		} {
 			result := w.StartCommand(world.Call{Args: []string{"check"}, Environ: []string{c.setting}}).Wait()

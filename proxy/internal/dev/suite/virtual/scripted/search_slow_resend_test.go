@@ -123,7 +123,7 @@ func TestTheAdviceAfterALongLockLeadsToEachDoubleBooking(t *testing.T) {
 	})
 
 	runSearch(t, "the advised timeout prevents them", func(w *world.World, app *searchApp) {
-		r := app.startWithWitness(append(slices.Clone(atDefaultTimes), "FORWARD_TIMEOUT=150s", "DEDUP_LEASE=155s", "SHUTDOWN_GRACE=155s")...)
+		r := app.startWithWitness(append(slices.Clone(atDefaultTimes), "FORWARD_TIMEOUT=150s")...)
 		app.lockFor(300 * time.Second)
 		ids := publishDuringLock(w)
 		w.Until(12 * time.Minute)

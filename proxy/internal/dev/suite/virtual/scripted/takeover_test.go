@@ -2,17 +2,13 @@ package scripted
 
 import (
 	"net/http"
-	"strings"
 	"testing"
 	"time"
 
 	"rabbitonce/proxy/internal/dev/kit/world"
 )
 
-const (
-	takeoverWarning = "the outcome of a request is unknown: its replica crashed or lost the claim"
-	repeatNotice    = "messages were sent again after a crash"
-)
+const takeoverWarning = "the outcome of a request is unknown: its replica crashed or lost the claim"
 
 func TestATakeoverIsReportedOnce(t *testing.T) {
 	withLookup := []string{"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=" + world.LookupURL}
@@ -23,11 +19,11 @@ func TestATakeoverIsReportedOnce(t *testing.T) {
 		lookups  []world.Reply
 		repeat   world.Reply
 		next     string
-		notice   bool
+		isBlind  bool
 	}{
-		"repeated":              {next: "post", notice: true},
-		"repeated and rejected": {repeat: world.Reply{Status: http.StatusUnprocessableEntity}, next: "post", notice: true},
-		"repeated and failed":   {repeat: world.Reply{Status: http.StatusInternalServerError}, next: "post", notice: true},
+		"repeated":              {next: "post", isBlind: true},
+		"repeated and rejected": {repeat: world.Reply{Status: http.StatusUnprocessableEntity}, next: "post", isBlind: true},
+		"repeated and failed":   {repeat: world.Reply{Status: http.StatusInternalServerError}, next: "post", isBlind: true},
 		"dead-lettered":         {settings: []string{"FORWARD_ON_UNKNOWN=deadletter"}, next: "dead-letter"},
 		"found not done":        {settings: withLookup, lookups: []world.Reply{{Status: http.StatusNotFound}}, next: "post"},
 		"found done at last":    {settings: withLookup, lookups: []world.Reply{inconclusive, inconclusive, {}}, next: "succeed"},
@@ -48,12 +44,7 @@ func TestATakeoverIsReportedOnce(t *testing.T) {
 
 			w.WantLogged(1, takeoverWarning)
 			w.WantLogged(1, takeoverWarning, "level=WARN", "id=order", "attempt=1", "next="+tc.next)
-			w.Want("the reports", takeoversOf(replicas), takeoverReports{Metric: 1, Unknown: 1, Notice: tc.notice})
-
-			if name == "repeated" {
-				time.Sleep(15 * time.Minute)
-				w.Want("the reports later", takeoversOf(replicas), takeoverReports{Metric: 1, Unknown: 1})
-			}
+			w.Want("the reports", takeoversOf(replicas), takeoverReports{Metric: 1, Unknown: 1, Repeated: tc.isBlind})
 		})
 	}
 }
@@ -73,7 +64,7 @@ func TestEachRepeatOfACrashLoopIsReportedBeforeItsAnswer(t *testing.T) {
 
 				w.Want("requests", len(w.Requests()), earlier+2)
 				w.WantLogged(earlier+1, takeoverWarning, "id=order", "next=post")
-				w.Want("the reports", takeoversOf([]*world.Replica{replica}), takeoverReports{Metric: 1, Unknown: 1, Notice: true})
+				w.Want("the reports", takeoversOf([]*world.Replica{replica}), takeoverReports{Metric: 1, Unknown: 1, Repeated: true})
 			}
 			replica.Kill()
 		})
@@ -99,11 +90,11 @@ func TestACleanDeployReportsNoTakeover(t *testing.T) {
 	})
 }
 
-// takeoverReports is what the metrics and pages of some replicas say together.
+// takeoverReports is what the metrics and /status of some replicas say together.
 type takeoverReports struct {
-	Metric  float64
-	Unknown uint64
-	Notice  bool
+	Metric   float64
+	Unknown  uint64
+	Repeated bool // last_repeat_after_takeover is set
 }
 
 func takeoversOf(replicas []*world.Replica) (all takeoverReports) {
@@ -111,8 +102,8 @@ func takeoversOf(replicas []*world.Replica) (all takeoverReports) {
 		all.Metric += r.Metric("rabbitonce_takeovers_total")
 		all.Unknown += r.Status().Queues[0].Counts["unknown"]
 
-		if strings.Contains(strings.Join(noticesOnThePage(r), "\n"), repeatNotice) {
-			all.Notice = true
+		if r.Status().Queues[0].LastRepeatAfterTakeover != nil {
+			all.Repeated = true
 		}
 	}
 	return all
