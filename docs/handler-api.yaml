@@ -24,6 +24,8 @@ paths:
         RabbitMQ-Header-NAME. The statuses have these meanings by default; see docs/5-reference/http.md#your-answer-decides.
         FORWARD_METHOD can replace POST with PUT, PATCH or DELETE. With FORWARD_DONE_TEXT, a success needs that text in
         the body of a 2xx, or in the Location of a redirect that FORWARD_STATUS_DONE lists; otherwise the outcome is unknown.
+        Unless FORWARD_ON_UNKNOWN is retry, a failure or deferral that comes late is unknown too, and so is a web server's
+        own page for 500. Under every policy, so is a 200 that looks like a web page or an error.
       x-header-prefix: RabbitMQ-Header-
       parameters:
         - name: Idempotency-Key
@@ -233,7 +235,7 @@ components:
         Delivery-Action: {$ref: '#/components/headers/Action'}
         Retry-After: {$ref: '#/components/headers/RetryAfter'}
     Unknown:
-      description: "unknown: the work may have happened. By default the message is sent again after Delivery-Deadline"
+      description: "unknown: the work may have happened. By default the message becomes a dead letter. With FORWARD_ON_UNKNOWN=retry it is sent again after Delivery-Deadline"
       headers:
         Delivery-Action: {$ref: '#/components/headers/Action'}
   schemas:

@@ -53,12 +53,14 @@
 // # What the caller does
 //
 // Post sends at once, and only once. Retries are up to the caller, and so is keeping to Config.Rate, Config.Concurrency,
-// Config.OnUnknown and Config.UnknownMax.
+// Config.OnUnknown and Config.UnknownMax. Choose [UnknownRetry] only for a service that skips repeats. Under every other
+// policy, Post also returns Unknown for an error that came late, or from the web server.
 //
 // With a claim of package dedup, set Request.Attempt to claim.Record.Attempts, Request.OutcomeUnknown to
 // claim.Record.EverUnknown, and Request.Lease to claim.Lease. Then end the claim by the outcome: with Succeed after Done,
-// Release after Unreachable, Bury after Reject, and Wait after Defer, Fail or Unknown. Accepted needs a ReportURL, and
-// cannot occur without one. Release sets no delay, so pause before you claim again.
+// Release after Unreachable, Bury after Reject, and Wait after Defer or Fail. After Unknown, Wait if the service skips
+// repeats, and otherwise Bury. Accepted needs a ReportURL, and cannot occur without one. Release sets no delay, so pause
+// before you claim again.
 //
 // Keep Config.Timeout below the claim's Deadline, so that the request has ended before another claim can be granted.
 //

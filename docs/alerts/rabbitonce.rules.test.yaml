@@ -793,7 +793,7 @@ tests:
           - exp_labels: {job: 'rabbitonce', queue: 'orders', severity: 'warning'}
             exp_annotations:
               summary: 'Requests of queue orders have unknown outcomes'
-              description: 'In 15 minutes 1 requests of the queue orders ended without an answer. The service may have done the work; retries carry the header Delivery-Outcome-Unknown.'
+              description: 'In 15 minutes 1 requests of the queue orders ended without a reliable answer. The service may have done the work. By default, their messages are dead letters: look in the service before you retry one.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceUnknownOutcomes.md'
       - eval_time: 40m
         alertname: RabbitonceUnknownOutcomes
@@ -812,7 +812,7 @@ tests:
           - exp_labels: {job: 'rabbitonce', queue: 'orders', severity: 'warning'}
             exp_annotations:
               summary: 'Requests of queue orders have unknown outcomes'
-              description: 'In 15 minutes 1 requests of the queue orders ended without an answer. The service may have done the work; retries carry the header Delivery-Outcome-Unknown.'
+              description: 'In 15 minutes 1 requests of the queue orders ended without a reliable answer. The service may have done the work. By default, their messages are dead letters: look in the service before you retry one.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceUnknownOutcomes.md'
   - name: 'RabbitonceUnknownOutcomes: nothing happens, or the process restarts'
     interval: 1m
@@ -924,7 +924,7 @@ tests:
           - exp_labels: {job: 'rabbitonce', queue: 'orders', reason: 'rejected', severity: 'warning'}
             exp_annotations:
               summary: 'Dead letters of queue orders (rejected)'
-              description: 'In 15 minutes 1 messages of the queue orders were dead-lettered with the reason rejected. Fix the cause, then redrive them.'
+              description: 'In 15 minutes 1 messages of the queue orders were dead-lettered with the reason rejected. rabbitonce dead-letters shows their causes. Look in the service before you retry one whose outcome is unknown.'
               runbook_url: 'https://example.com/rabbitonce/docs/runbooks/RabbitonceDeadLetters.md'
       - eval_time: 40m
         alertname: RabbitonceDeadLetters

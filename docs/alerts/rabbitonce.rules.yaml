@@ -317,7 +317,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Requests of queue {{ $labels.queue }} have unknown outcomes
-          description: 'In 15 minutes {{ $value | printf "%.0f" }} requests of the queue {{ $labels.queue }} ended without an answer. The service may have done the work; retries carry the header Delivery-Outcome-Unknown.'
+          description: 'In 15 minutes {{ $value | printf "%.0f" }} requests of the queue {{ $labels.queue }} ended without a reliable answer. The service may have done the work. By default, their messages are dead letters: look in the service before you retry one.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceUnknownOutcomes.md
 
       - alert: RabbitonceDeadLetters
@@ -329,7 +329,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Dead letters of queue {{ $labels.queue }} ({{ $labels.reason }})
-          description: 'In 15 minutes {{ $value | printf "%.0f" }} messages of the queue {{ $labels.queue }} were dead-lettered with the reason {{ $labels.reason }}. Fix the cause, then redrive them.'
+          description: 'In 15 minutes {{ $value | printf "%.0f" }} messages of the queue {{ $labels.queue }} were dead-lettered with the reason {{ $labels.reason }}. rabbitonce dead-letters shows their causes. Look in the service before you retry one whose outcome is unknown.'
           runbook_url: https://example.com/rabbitonce/docs/runbooks/RabbitonceDeadLetters.md
 
       # max_over_time bridges a restart, and the moments in which a listing holds the dead letters.
