@@ -167,8 +167,7 @@ func TestTheDryRequestLeadsToWorkingSettings(t *testing.T) {
 		"a used sample":     {tracker{}, sound + byOwnID, levelFail, "before it is sent"},
 
 		"a short list": {tracker{}, sound + shortList, levelOK, "at once"},
-		"no gateways":  {tracker{}, form + "FORWARD_STATUS_UNKNOWN=500", levelWarn, "502 or 504 after the work was done"},
-		"other lists":  {tracker{}, form + "FORWARD_STATUS_UNKNOWN=302 FORWARD_STATUS_DEFER=507", levelWarn, "=302,499-502,504-506,508-599"},
+		"other lists":  {tracker{}, form + "FORWARD_STATUS_UNKNOWN=302 FORWARD_STATUS_DEFER=507", levelInfo, "=302,499-502,504-506,508-599"},
 		"an adapter":   {tracker{}, sound + adapter, levelOK, "at once"},
 		"a health key": {tracker{}, sound + "FORWARD_HEALTH_PATH=/profile?key=s3cret", levelOK, "answers at /profile"},
 		"a flag":       {tracker{location: "/contact.php?success=1"}, "", levelFail, "FORWARD_DONE_TEXT to a part of the Location"},

@@ -33,17 +33,13 @@ func noteRetriedErrors(subject findingSubject, client *forward.Client, cfg *forw
 	if len(resent) == 0 {
 		return nil
 	}
-	setting := "FORWARD_STATUS_UNKNOWN=" + safeUnknownList(client, cfg)
 
-	// A list replaces the default one, and with it the statuses by which a proxy gives up on work that goes on.
-	if slices.Contains(resent, http.StatusBadGateway) || slices.Contains(resent, http.StatusGatewayTimeout) {
-		return []finding{subject.warn("a prompt "+formatStatuses(resent)+" is retried, "+
-			"although a proxy can answer 502 or 504 after the work was done", "set "+setting)}
-	}
+	message := "a prompt " + formatStatuses(resent) + " is retried, because it says that the work has failed"
+	advice := "if the service can answer so after it has saved, set FORWARD_STATUS_UNKNOWN=" + safeUnknownList(client, cfg) +
+		". Each such error then costs a dead letter, also while its database is down (" +
+		manual.Address + "docs/2-adopt/unchanged-application.md)"
 
-	return []finding{subject.newFinding(levelInfo, "a prompt "+formatStatuses(resent)+" is retried, because it says that the work has failed",
-		"if the service can answer so after it has saved, set "+setting+". Each such error then costs a dead letter, "+
-			"also while its database is down ("+manual.Address+"docs/2-adopt/unchanged-application.md)")}
+	return []finding{subject.newFinding(levelInfo, message, advice)}
 }
 
 // blindlyResent returns the doubtful statuses that are retried, although no setting has chosen that.

@@ -43,7 +43,7 @@ func TestRecordText(t *testing.T) {
 		},
 		"abandoned": {
 			dedup.Record{State: dedup.StateProcessing, Attempts: 2, LeaseUntil: now.Add(-time.Minute), Deadline: now.Add(-time.Second)},
-			[]string{"claimed as another attempt, flagged", "  last outcome     failed\n"},
+			[]string{"The next claim makes it a dead letter", "  last outcome     failed\n"},
 			[]string{"in flight in a replica"},
 		},
 		"waiting": {
