@@ -42,7 +42,8 @@ func TestDryRequestShowsWhetherBatchesAreUnderstood(t *testing.T) {
 			w.WriteHeader(c.status)
 			_, _ = fmt.Fprint(w, strings.Replace(c.body, "KEY", list[0].Key, 1))
 		}))
-		cfg := configtest.Load(t, configtest.Env(strings.Fields("FORWARD_BATCH=100 FORWARD_URL="+server.URL+" "+c.settings)...))
+		settings := "FORWARD_BATCH=100 FORWARD_ON_UNKNOWN=retry FORWARD_URL=" + server.URL + " " + c.settings
+		cfg := configtest.Load(t, configtest.Env(strings.Fields(settings)...))
 		all := checkService(t.Context(), cfg.Queues[0], Options{dryRequest: true, dryBody: []byte("{}")})
 		report := newReport(all[len(all)-1:])
 		must.Equal(t, c.body, c.level, report.Worst)

@@ -11,6 +11,8 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
 
+const inBatches = "FORWARD_BATCH=100 FORWARD_ON_UNKNOWN=retry"
+
 // checkAnswering checks a service that gives one answer to everything. SERVER in the settings stands for its URL.
 func checkAnswering(t *testing.T, status int, body, settings string, o Options) Report {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -31,7 +33,7 @@ func TestOnly204IsSuggestedAsInformation(t *testing.T) {
 		"FORWARD_STATUS_DONE=200-299,409": true,
 		"FORWARD_STATUS_DONE=204":         false,
 		"FORWARD_STATUS_DONE=201":         false,
-		"FORWARD_BATCH=100":               false,
+		inBatches:                         false,
 	} {
 		report := checkAnswering(t, 404, "", settings, Options{})
 
@@ -50,7 +52,7 @@ func TestAMadeUpPathMustNotCountAsSuccess(t *testing.T) {
 		{200, "FORWARD_STATUS_DONE=204", false},
 		{204, "FORWARD_STATUS_DONE=204", true},
 		{404, "FORWARD_STATUS_DONE=200-299,404", true},
-		{200, "FORWARD_BATCH=100", false},
+		{200, inBatches, false},
 	} {
 		report := checkAnswering(t, c.status, "", c.settings, Options{}).String()
 		if strings.Contains(report, "could count as done") != c.warns {
@@ -97,7 +99,7 @@ func TestAPageThatCoversOnlyTheHandlersNeighboursIsFound(t *testing.T) {
 func TestAHealthStatusIsSuggestedOnceA200IsNoSuccess(t *testing.T) {
 	for settings, want := range map[string]bool{
 		"":                        false,
-		"FORWARD_BATCH=100":       true,
+		inBatches:                 true,
 		"FORWARD_STATUS_DONE=204": true,
 		"FORWARD_STATUS_DONE=204 FORWARD_HEALTH_PATH=/health":                           true,
 		"FORWARD_STATUS_DONE=204 FORWARD_HEALTH_PATH=/health FORWARD_HEALTH_STATUS=204": false,
@@ -114,6 +116,6 @@ func TestAPageInTheServicesPlaceIsNamedAsACause(t *testing.T) {
 	health := checkAnswering(t, 200, page, "FORWARD_HEALTH_PATH=/health FORWARD_HEALTH_STATUS=204", Options{})
 	must.Contain(t, health.String(), "look for a login or maintenance page")
 
-	batch := checkAnswering(t, 200, page, "FORWARD_BATCH=100", Options{dryRequest: true})
+	batch := checkAnswering(t, 200, page, inBatches, Options{dryRequest: true})
 	must.Contain(t, batch.String(), "If a login or maintenance page answers")
 }

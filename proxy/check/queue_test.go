@@ -93,7 +93,7 @@ func with(arguments broker.Table) broker.Declaration {
 
 // checkOf is the check of the queue orders after it has found one declaration.
 func checkOf(t *testing.T, queue, kind string, d broker.Declaration, version int, settings ...string) *queueCheck {
-	cfg := configtest.Load(t, configtest.Env(settings...))
+	cfg := configtest.Load(t, configtest.Env(append(settings, "FORWARD_ON_UNKNOWN=retry")...))
 	declared := map[string]policy.Declared{queue: {Name: queue, Type: kind, Declaration: d}}
 	return &queueCheck{cfg: cfg, queue: cfg.Queues[0], version: version, declared: declared}
 }

@@ -126,11 +126,11 @@ func TestMarkingDeadLettersAsDone(t *testing.T) {
 func TestClearingTheDeadLettersOfACrashByWhatIsPrinted(t *testing.T) {
 	record(t, "dead_letters_crash", world.Options{}, func(term *terminal) {
 		term.mask(`(dead-id[ ",]+)[0-9a-f]{16}`, "${1}<dead-id>")
-		term.Script("saved", world.Reply{Hang: true})
-		term.Script("lost", world.Reply{Hang: true}, world.Reply{})
+		term.Script("order-1", world.Reply{Hang: true})
+		term.Script("order-2", world.Reply{Hang: true}, world.Reply{})
 
 		killed := term.start("killed")
-		for _, id := range []string{"saved", "lost"} {
+		for _, id := range []string{"order-1", "order-2"} {
 			term.Publish(id)
 			term.wait(time.Second)
 		}
@@ -138,25 +138,25 @@ func TestClearingTheDeadLettersOfACrashByWhatIsPrinted(t *testing.T) {
 		term.start("second")
 		term.wait(3 * time.Minute)
 
-		term.note(`A replica was killed during two requests. The service has done the work of "saved" only.`)
+		term.note("A replica was killed during two requests. The service has done the work of order-1 only.")
 		term.run("inspect orders")
 		groups := term.run("dead-letters orders")
 		term.follow(groups, "List a group:")
 
-		saved := term.run("dead-letters show orders --id saved")
+		saved := term.run("dead-letters show orders --id order-1")
 		term.answer("y", term.suggestion(saved, "If the work is there:"))
-		term.follow(term.run("dead-letters show orders --id lost"), "If it is missing:")
+		term.follow(term.run("dead-letters show orders --id order-2"), "If it is missing:")
 
-		term.Publish("saved", "lost")
+		term.Publish("order-1", "order-2")
 		term.wait(time.Minute)
 		term.WantDeadLetters()
-		term.Want("requests of the saved order", len(term.Requests("saved")), 1)
-		term.Want("requests of the lost order", len(term.Requests("lost")), 2)
+		term.Want("requests of the saved order", len(term.Requests("order-1")), 1)
+		term.Want("requests of the lost order", len(term.Requests("order-2")), 2)
 	})
 }
 
 func TestWithoutASharedStoreFinishedWorkIsDiscarded(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy, "DEDUP_STORE=memory"}}, func(t *testing.T, w *world.World) {
 		w.Script("order", world.Reply{Drop: true})
 		w.Start("first")
 		w.Publish("order")

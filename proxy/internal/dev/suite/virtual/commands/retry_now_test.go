@@ -22,7 +22,9 @@ func failFirstAttempts(term *terminal, ids ...string) {
 }
 
 func TestRetryNow(t *testing.T) {
-	record(t, "retry_now", world.Options{Environ: tenMinuteWaits}, func(term *terminal) {
+	settings := append([]string{"FORWARD_ON_UNKNOWN=retry"}, tenMinuteWaits...) // so that an unknown outcome waits too
+
+	record(t, "retry_now", world.Options{Environ: settings}, func(term *terminal) {
 		term.note("No replica runs, and nothing has failed.")
 		term.run("retry-now orders")
 
