@@ -75,7 +75,7 @@ func TestG1KillThenRetry(t *testing.T) {
 	for _, point := range killPoints() {
 		t.Run(point.name, func(t *testing.T) {
 			t.Parallel()
-			d, published := point.crash(t, nil)
+			d, published := point.crash(t, retry)
 			switch {
 			case point.known:
 				d.Settled()
@@ -99,13 +99,13 @@ func TestG1KillThenRetry(t *testing.T) {
 	}
 }
 
-// Catches: FORWARD_ON_UNKNOWN ignored at a takeover, a dead letter without its record, a known success treated as unknown.
+// Catches: a resend by default at a takeover, a dead letter without its record, a known success treated as unknown.
 func TestG4KillThenDeadLetter(t *testing.T) {
 	t.Parallel()
 	for _, point := range killPoints() {
 		t.Run(point.name, func(t *testing.T) {
 			t.Parallel()
-			d, _ := point.crash(t, fixture.Env{"FORWARD_ON_UNKNOWN": "deadletter"})
+			d, _ := point.crash(t, fixture.DefaultPolicy())
 			if point.known {
 				d.Settled()
 				d.Once("a")
@@ -151,8 +151,8 @@ func TestG1KillWhileDeadLettering(t *testing.T) {
 			d := fixture.Deploy(t, shared, fixture.Always(testkit.Action{Status: 400}))
 			l := d.NewProxies()
 			barrier := point.barrier(d, l)
-			// Under deadletter the first case ends as the others do, without a second POST: the 400 was never recorded.
-			settings := fixture.Env{"FORWARD_ON_UNKNOWN": "deadletter"}
+			// By default the first case ends as the others do, without a second POST: the 400 was never recorded.
+			settings := fixture.DefaultPolicy()
 			undead := l.Store.Barrier(testkit.ToServer, d.OnRecord("undead", "a")) // it follows an ack that was written
 			killed := d.Start(l.Env, takeover, settings)
 			d.Publish("a")
@@ -175,17 +175,19 @@ func TestG1KillWhileDeadLettering(t *testing.T) {
 // Catches: the record of a dead letter deleted when its ack was written rather than received: with the connection the ack is lost, the message
 // comes back, and nothing says any more that it is dead.
 func TestG1AckOfADeadLetterLost(t *testing.T) {
-	t.Parallel()
-	d := fixture.Deploy(t, shared, fixture.Always(testkit.Action{Status: 400}))
-	l := d.NewProxies()
-	ack := l.AMQP.Barrier(testkit.ToServer, testkit.BasicAck())
-	d.Start(l.Env)
-	d.Publish("a")
-	d.Must(ack.Wait(d.Ctx))
-	d.Outage(500 * time.Millisecond) // time to delete what must not be deleted yet
-	ack.Drop()
-	letters := d.DeadLetters(2)
-	d.Settled()
-	d.Posts("a", 1)
-	d.DeadLettersAre(letters, "a", "rejected")
+	underBothPolicies(t, func(t *testing.T, policy fixture.Env) {
+		d := fixture.Deploy(t, shared, fixture.Always(testkit.Action{Status: 400}))
+		d.Defaults = policy
+		l := d.NewProxies()
+		ack := l.AMQP.Barrier(testkit.ToServer, testkit.BasicAck())
+		d.Start(l.Env)
+		d.Publish("a")
+		d.Must(ack.Wait(d.Ctx))
+		d.Outage(500 * time.Millisecond) // time to delete what must not be deleted yet
+		ack.Drop()
+		letters := d.DeadLetters(2)
+		d.Settled()
+		d.Posts("a", 1)
+		d.DeadLettersAre(letters, "a", "rejected")
+	})
 }

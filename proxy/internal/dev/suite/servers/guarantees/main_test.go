@@ -17,7 +17,7 @@ var shared testkit.Servers
 
 func TestMain(m *testing.M) {
 	// The tests mostly wait for a takeover. A -parallel on the command line wins.
-	if err := flag.Set("test.parallel", "12"); err != nil {
+	if err := flag.Set("test.parallel", "16"); err != nil {
 		panic(err)
 	}
 	goleak.VerifyTestMain(shared.Around(m, testkit.ServersOptions{
@@ -36,3 +36,18 @@ var takeover = fixture.Env{"FORWARD_TIMEOUT": requestTimeout.String(), "DEDUP_LE
 
 // single lets a replica hold one delivery, so that the next one goes to another replica.
 var single = fixture.Env{"PREFETCH": "1", "FORWARD_CONCURRENCY": "1"}
+
+// retry is the policy of a service that skips repeats.
+var retry = fixture.Env{"FORWARD_ON_UNKNOWN": "retry"}
+
+// underBothPolicies runs a test in parallel under the default policy and under retry.
+func underBothPolicies(t *testing.T, test func(t *testing.T, policy fixture.Env)) {
+	t.Parallel()
+
+	for name, policy := range map[string]fixture.Env{"default": fixture.DefaultPolicy(), "retry": retry} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, policy)
+		})
+	}
+}
