@@ -1,7 +1,7 @@
 // Package services tests rabbitonce against common HTTP servers.
 //
-// They are PHP's built-in server, php-fpm, Apache with mod_php, gunicorn, uWSGI, Node, the JDK's server, Tomcat, and nginx and
-// Apache as reverse proxies.
+// They are PHP's built-in server, php-fpm, Apache with mod_php or CGI, gunicorn, uWSGI, Node, the JDK's server, Tomcat, and
+// nginx and Apache as reverse proxies.
 // Outages are also tested behind HAProxy, Caddy, Traefik and Varnish, with the configurations of docs/4-options/proxies.md (recipes).
 // .ci/install and .ci/traefik install them.
 // Each runs in its own directory, is restarted if it exits, and stops with the test process.

@@ -30,9 +30,15 @@ func testKilled(t *testing.T, k kind, h *host) {
 	s.settled(fates)
 }
 
-// testKilledDeadletter is the same where doing the work twice is worse than looking at some messages by hand.
+// testKilledDeadletter is the same under the default policy, which sends none of them again.
 func testKilledDeadletter(t *testing.T, k kind, h *host) {
-	s := newServerTest(t, h, withOneAtATime(k, env{"FORWARD_ON_UNKNOWN": "deadletter"}))
+	s := newServerTest(t, h, withOneAtATime(k, env{"FORWARD_ON_UNKNOWN": ""}))
+	s.wantVictimsDead(k)
+}
+
+// wantVictimsDead publishes victims, and wants one request and a dead letter of each.
+func (s *serverTest) wantVictimsDead(k kind) {
+	s.Helper()
 	before, after := s.publishVictims(k)
 	fates := map[string]fate{}
 	for _, m := range before {
