@@ -60,12 +60,17 @@ func (l *load) run() error {
 	return nil
 }
 
-// finish stops the load and waits until everything is done and nothing is left.
+func (l *load) stop() {
+	l.test.Helper()
+	l.stopped.Store(true)
+	l.test.Must(<-l.ended)
+}
+
+// finish stops the load and waits until everything is done and nothing is left. It wants no dead letter.
 func (l *load) finish() {
 	s := l.test
 	s.Helper()
-	l.stopped.Store(true)
-	s.Must(<-l.ended)
+	l.stop()
 	s.Eventually("every ID is answered", func() error {
 		keys := s.service.Journal.Keys()
 		for i := range l.n {

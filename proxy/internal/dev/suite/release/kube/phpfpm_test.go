@@ -29,7 +29,7 @@ volumes: [{name: app, configMap: {name: app}}]
 rabbitonce: {forwardStatusDone: 204, forwardHealthPath: /health}
 `
 
-// Catches: a container behind the first that stops while it has requests, which are then sent again.
+// Catches: a container behind the first that stops while it has requests, which then become dead letters.
 func TestPodWithNginxAndPHPIsDeleted(t *testing.T) {
 	release := make(chan struct{})
 	s := newNamespaceTest(t, func(r testkit.Received) testkit.Action {

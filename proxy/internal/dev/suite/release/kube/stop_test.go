@@ -18,13 +18,16 @@ import (
 // TestRollingRestart replaces all pods under load, twice. The service cuts off what it has not finished, so the hook has to hold its SIGTERM back.
 //
 // Catches: a POST to a service that is about to end; a message done twice because two replicas had it; an attempt used by a restart; a message
-// lost between two pods.
+// lost between two pods; a dead letter, which the default policy makes of each request that is cut off and each claim that is left.
 func TestRollingRestart(t *testing.T) {
 	for _, sidecar := range []string{"native", "plain"} {
 		t.Run(sidecar, func(t *testing.T) {
 			s := newNamespaceTest(t, brief)
 			s.install("rabbitonce: {sidecar: " + sidecar + "}")
 			before := s.pods(2)
+			log := s.kubectl("logs", before[0].Metadata.Name, "--container", "rabbitonce")
+			must.Contain(t, log, "FORWARD_ON_UNKNOWN=deadletter, the default")
+
 			l := s.startLoad()
 			for range 2 {
 				s.kubectl("rollout", "restart", "deployment")
