@@ -61,7 +61,7 @@ func TestTimeoutsInLineAdviseALowerConcurrency(t *testing.T) {
 		w.Until(4 * time.Minute)
 
 		w.Want("requests", len(w.Requests()), 40)
-		w.WantLogged(0, "dead letter")
+		w.WantLogged(0, "", "reason=unknown-outcome")
 	})
 }
 
