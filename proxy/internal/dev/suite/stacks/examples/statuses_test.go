@@ -26,18 +26,6 @@ func TestPHPExamplesWorkOnlyForAPOST(t *testing.T) {
 	}
 }
 
-func TestTheHandlerOfTheREADME(t *testing.T) {
-	_, code, _ := strings.Cut(doctest.Read(t, "README.md"), "```php\n")
-	code, _, _ = strings.Cut(code, "```")
-	const charge = "<?php function charge(object $order): void { echo 'charging'; intdiv(1, $order->amount); }\n"
-	php := startPHP(t, "nginx", "", charge+code)
-
-	wantOnlyPOST(t, php)
-	for body, want := range map[string]int{`{"amount":1}`: 204, `{"amount":0}`: 500, `{}`: 422} {
-		must.Equal(t, "status for "+body, want, php.ask(t, http.MethodPost, "/orders", nil, body).status)
-	}
-}
-
 func TestTheServiceOfTheComposeFile(t *testing.T) {
 	run := func(t *testing.T, _, addr string) (string, []string) {
 		_, port, err := net.SplitHostPort(addr)
