@@ -49,7 +49,9 @@ func TestDemo(t *testing.T) {
 		`(?m)^  rejected +0 +1$`,
 		`(?m)^needs review +0 +0$`,
 		`(?m)^  FORWARD_ON_UNKNOWN=lookup$`,
-		`(?m)^The default, FORWARD_ON_UNKNOWN=retry, would have charged that order twice`,
+		`four required\nsettings and shorter waits: 0 charged twice, 0 lost, 2 dead letter\(s\)\.\n` +
+			`dead letter: order-12, reason rejected.*\ndead letter: order-23, reason unknown-outcome\n` +
+			`needs review: order-23: .* recorded 1 charge\(s\)\n`,
 	} {
 		if !regexp.MustCompile(want).MatchString(out.String()) {
 			t.Errorf("no line of the output matches %s", want)

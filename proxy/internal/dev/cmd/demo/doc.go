@@ -1,9 +1,10 @@
 // Command demo shows a plain consumer and rabbitonce side by side under the same failures.
 //
-// Run it with `make demo`. A fanout exchange sends the same orders to two queues. Package plainconsumer reads one and
-// rabbitonce the other. Each calls a service that charges every order it receives, duplicates included. The plain consumer's
+// Run it with `make demo`. A fanout exchange sends the same orders to each consumer's queue. Package plainconsumer reads one and
+// rabbitonce another. Each calls a service that charges every order it receives, duplicates included. The plain consumer's
 // queue has no dead-letter exchange, so a message that it rejects is lost. rabbitonce settles an unknown outcome by the
-// service's search (policy.go).
+// service's search (policy.go). A third queue goes to a rabbitonce without that search, so that the demo can say at its end
+// what the default does in the same run.
 //
 // # Servers
 //
@@ -12,7 +13,7 @@
 //
 // # Failures
 //
-// Both consumers are real processes and are killed with SIGKILL. A TCP proxy cuts their broker connections. A service
+// The consumers are real processes and are killed with SIGKILL. A TCP proxy cuts their broker connections. A service
 // crashes by closing its listener and connections. Every run has the same result, because the service holds its response to
 // a chosen order while the failure is injected.
 //

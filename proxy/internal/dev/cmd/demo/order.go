@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// order is the body of an order-created message. Its ID is there and nowhere else: no property of the message has it.
+// order is the body of an order-created message. Its ID is also the message's message_id.
 type order struct {
 	MessageID string `json:"messageId"`
 	Type      string `json:"type"`

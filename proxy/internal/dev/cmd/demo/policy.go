@@ -21,7 +21,12 @@ func (p *printer) policy() {
 	for _, setting := range policy("http://shop") {
 		p.line("  %s", setting)
 	}
+}
 
-	p.line("The default, FORWARD_ON_UNKNOWN=retry, would have charged that order twice.")
-	p.line("FORWARD_ON_UNKNOWN=deadletter would have left it to an operator.")
+// byDefault says what became of the same orders without those settings.
+func (p *printer) byDefault(t tally) {
+	p.line("\nA second rabbitonce got the same orders and failures, with only the four required")
+	p.line("settings and shorter waits: %d charged twice, %d lost, %d dead letter(s).", len(t.twice), len(t.lost), len(t.letters))
+	p.faults("the default", t)
+	p.letters(t)
 }

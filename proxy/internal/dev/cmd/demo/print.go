@@ -72,15 +72,20 @@ func (p *printer) table(plain, rabbitonce tally) {
 	p.line("")
 	p.faults("plain", plain)
 	p.faults("rabbitonce", rabbitonce)
-	for _, l := range rabbitonce.letters {
-		p.line("dead letter: %s, reason %s%s", l.id, l.reason, statusText(l))
-	}
-	for _, d := range rabbitonce.person {
-		text := fmt.Sprintf("needs review: %s: the outcome is unknown; the service recorded %d charge(s)", d.id, d.charges)
-		p.line("%s", p.color.trouble(text))
-	}
+	p.letters(rabbitonce)
 	if rabbitonce.kept() {
 		p.line("%s", p.color.charge("rabbitonce charged no order twice and lost none."))
+	}
+}
+
+// letters lists the dead letters, and those of them that need review.
+func (p *printer) letters(t tally) {
+	for _, l := range t.letters {
+		p.line("dead letter: %s, reason %s%s", l.id, l.reason, statusText(l))
+	}
+	for _, d := range t.person {
+		text := fmt.Sprintf("needs review: %s: the outcome is unknown; the service recorded %d charge(s)", d.id, d.charges)
+		p.line("%s", p.color.trouble(text))
 	}
 }
 

@@ -78,6 +78,16 @@ func TestPrintFaultsOfRabbitonce(t *testing.T) {
 	must.Omit(t, out.String(), "no order twice")
 }
 
+func TestTheResultOfTheDefaultIsCounted(t *testing.T) {
+	var out bytes.Buffer
+	p := &printer{out: &out}
+	p.byDefault(count(books{
+		confirmed: []string{"a", "b", "c", "d"}, charges: []string{"a", "a"}, letters: []letter{{id: "d", reason: reasonUnknown}},
+	}))
+
+	must.Contain(t, out.String(), "1 charged twice, 2 lost, 1 dead letter", "charged twice: a\n", "lost: b, c\n", "needs review: d")
+}
+
 func TestWantsColor(t *testing.T) {
 	file, err := os.Create(filepath.Join(t.TempDir(), "out"))
 	must.Succeed(t, err)

@@ -79,6 +79,7 @@ func (p *publisher) send(ctx context.Context, o order) error {
 		return fmt.Errorf("publish %s: %w", o.MessageID, err)
 	}
 	confirm, err := p.channel.PublishWithDeferredConfirmWithContext(ctx, p.exchange, "", false, false, amqp.Publishing{
+		MessageId:   o.MessageID,
 		ContentType: "application/json", DeliveryMode: amqp.Persistent, Type: orderType, Timestamp: time.Now(), Body: body,
 	})
 	if err != nil {

@@ -21,8 +21,8 @@ type options struct {
 // longest bounds a run that hangs. It leaves out the first build, which alone can take that long on a slow machine.
 const longest = 5 * time.Minute
 
-// run is the whole demo. It leaves nothing running and returns rabbitonce's column of the table; an error, of which the
-// ends of the logs are printed, means that there is no table to trust.
+// run is the whole demo. It leaves nothing running and returns rabbitonce's column of the table, or the default's
+// result if only that is wrong. An error, of which the ends of the logs are printed, means that there is no table to trust.
 func run(ctx context.Context, o options) (result tally, err error) {
 	p := &printer{out: o.out, color: palette(o.colored)}
 	servers, err := startServers(ctx, o, p)
@@ -53,6 +53,13 @@ func run(ctx context.Context, o options) (result tally, err error) {
 	}
 
 	p.policy()
+
+	byDefault := count(s.byDefault.books(confirmed))
+	p.byDefault(byDefault)
+	if !byDefault.kept() {
+		p.line("%s", s.byDefault.tail())
+		return byDefault, nil
+	}
 	return result, nil
 }
 
@@ -90,7 +97,7 @@ func withClose(err, closing error) error {
 }
 
 func (s *stage) printTails() {
-	for _, side := range []*side{s.plain, s.rabbitonce} {
+	for _, side := range s.sides() {
 		if side != nil {
 			s.printer.line("%s", side.tail())
 		}

@@ -2,14 +2,13 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
-// story runs the scenes in order. Each publishes orders, injects its failure, waits for both consumers and prints the
+// story runs the scenes in order. Each publishes orders, injects its failure, waits for the consumers and prints the
 // results.
 func (s *stage) story(ctx context.Context) error {
 	scenes := []func(context.Context) error{
@@ -23,7 +22,7 @@ func (s *stage) story(ctx context.Context) error {
 	return nil
 }
 
-// quiet is a scene without a failure. At the end it shows that both sides are well again.
+// quiet is a scene without a failure. At the end it shows that all sides are well again.
 func (s *stage) quiet(title string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		s.printer.event(title)
@@ -70,17 +69,18 @@ func (s *stage) replay(ctx context.Context) error {
 	return s.report(ctx, ids, 2)
 }
 
-// serviceCrash ends both services between two requests; orders come while they are down.
+// serviceCrash ends the services between two requests; orders come while they are down.
 func (s *stage) serviceCrash(ctx context.Context) error {
 	s.printer.trouble(fmt.Sprintf("service crashes for %v, 6 orders arrive", s.serviceDown))
-	s.plain.shop.Stop()
-	s.rabbitonce.shop.Stop()
+	for _, side := range s.sides() {
+		side.shop.Stop()
+	}
 	ids, err := s.publish(ctx, 6)
 	if err != nil {
 		return err
 	}
 	testkit.Sleep(ctx, s.serviceDown)
-	if err := errors.Join(s.plain.shop.Start(), s.rabbitonce.shop.Start()); err != nil {
+	if err := s.each(func(side *side) error { return side.shop.Start() }); err != nil {
 		return err
 	}
 	return s.report(ctx, ids, 1)
@@ -109,7 +109,7 @@ func (s *stage) brokerDrop(ctx context.Context) error {
 	return s.reportBroken(ctx, o.MessageID, more, 2)
 }
 
-// consumerKill kills both consumers with SIGKILL while the service holds the answer for an order that it has charged.
+// consumerKill kills the consumers with SIGKILL while the service holds the answer for an order that it has charged.
 func (s *stage) consumerKill(ctx context.Context) error {
 	o := s.nextOrder()
 	s.printer.trouble(o.MessageID + " charged, kill -9 before the ack")
@@ -117,7 +117,7 @@ func (s *stage) consumerKill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(s.plain.current().Kill(), s.rabbitonce.current().Kill()); err != nil {
+	if err := s.each(func(side *side) error { return side.current().Kill() }); err != nil {
 		return err
 	}
 	release()
@@ -125,7 +125,7 @@ func (s *stage) consumerKill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(s.plain.start(), s.rabbitonce.start()); err != nil {
+	if err := s.each((*side).start); err != nil {
 		return err
 	}
 	return s.reportBroken(ctx, o.MessageID, more, 1)
@@ -150,30 +150,40 @@ func (s *stage) publish(ctx context.Context, n int) ([]string, error) {
 	return ids, nil
 }
 
-// holdPatience bounds the time from publishing an order to its charge on both sides. It is shorter than rabbitonce's
-// FORWARD_TIMEOUT, which must not end the first side's request while the second is waited for.
+// holdPatience bounds the time from publishing an order to its charge on all sides. It is shorter than rabbitonce's
+// FORWARD_TIMEOUT, which must not end the first side's request while the others are waited for.
 const holdPatience = 3 * time.Second
 
-// publishHeld publishes an order and returns when both services have charged it and hold the answer. release lets them
+// publishHeld publishes an order and returns when all services have charged it and hold the answer. release lets them
 // answer.
 func (s *stage) publishHeld(ctx context.Context, o order) (release func(), err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, holdPatience, fmt.Errorf("not charged within %v", holdPatience))
 	defer cancel()
-	left, right := s.plain.shop.holdBack(o.MessageID), s.rabbitonce.shop.holdBack(o.MessageID)
+
+	var holds []*hold
+	for _, side := range s.sides() {
+		holds = append(holds, side.shop.holdBack(o.MessageID))
+	}
+
 	if err := s.publisher.publish(ctx, o); err != nil {
 		return nil, err
 	}
-	for _, h := range []*hold{left, right} {
+	for _, h := range holds {
 		if err := h.wait(ctx); err != nil {
 			return nil, fmt.Errorf("%s: %w", o.MessageID, err)
 		}
 	}
-	return func() { close(left.release); close(right.release) }, nil
+
+	return func() {
+		for _, h := range holds {
+			close(h.release)
+		}
+	}, nil
 }
 
-// report waits until both consumers were done n times with each order, and ends the event's line.
+// report waits until all consumers were done n times with each order, and ends the event's line.
 func (s *stage) report(ctx context.Context, ids []string, n int) error {
-	for _, side := range []*side{s.plain, s.rabbitonce} {
+	for _, side := range s.sides() {
 		if err := side.awaitSettled(ctx, ids, n); err != nil {
 			return err
 		}
@@ -190,11 +200,13 @@ func (s *stage) reportBroken(ctx context.Context, id string, more []string, n in
 	if err := s.plain.awaitSettled(ctx, append(more, id), 1); err != nil {
 		return err
 	}
-	if err := s.rabbitonce.awaitSettled(ctx, []string{id}, n); err != nil {
-		return err
-	}
-	if err := s.rabbitonce.awaitSettled(ctx, more, 1); err != nil {
-		return err
+	for _, side := range s.sidecars() {
+		if err := side.awaitSettled(ctx, []string{id}, n); err != nil {
+			return err
+		}
+		if err := side.awaitSettled(ctx, more, 1); err != nil {
+			return err
+		}
 	}
 	return s.results([]string{id}, true)
 }
