@@ -17,7 +17,7 @@ import (
 type contender struct {
 	name    string
 	work    strategy // of our small programs; nil is rabbitonce
-	unknown string   // rabbitonce's FORWARD_ON_UNKNOWN
+	unknown string   // rabbitonce's FORWARD_ON_UNKNOWN; "" leaves it unset
 	inbox   bool     // the service does the work of a key once
 	search  bool     // the lookup is a search for a mark in the service's work
 }
@@ -26,13 +26,13 @@ var contenders = []contender{
 	{name: "plain consumer", work: (*consumer).Forward},
 	{name: "`SET NX` before the work", work: (*consumer).claimFirst},
 	{name: "flag after the work", work: (*consumer).markAfter},
+	{name: "rabbitonce by default"},
 	{name: "rabbitonce, `retry`", unknown: "retry"},
-	{name: "rabbitonce, `deadletter`", unknown: "deadletter"},
 	{name: "rabbitonce, `lookup`", unknown: "lookup"},
 	{name: "rabbitonce, `lookup` by a search", unknown: "lookup", search: true},
 	{name: "plain consumer, inbox in the service", work: (*consumer).Forward, inbox: true},
-	{name: "rabbitonce, inbox in the service", unknown: "retry", inbox: true},
-	{name: "rabbitonce, `table`", unknown: "table"}, // its inbox is in PostgreSQL
+	{name: "rabbitonce, `retry`, inbox in the service", unknown: "retry", inbox: true},
+	{name: "rabbitonce, `table`, inbox in the service", unknown: "table"}, // its inbox is in PostgreSQL
 }
 
 // consumeCommand runs one of the small programs instead of the comparison, which starts itself with it.
@@ -69,8 +69,14 @@ func (c contender) environment(serviceURL, prefix, tableURL string) map[string]s
 	}
 	env := map[string]string{
 		"DEDUP_PREFIX": prefix, "FORWARD_TIMEOUT": timeout.String(), "DEDUP_LEASE": "3s", "RETRY_BACKOFF": "500ms",
-		"FORWARD_ON_UNKNOWN": c.unknown, "RETRY_HOLD": "1m", "FORWARD_BRAKE_AFTER": "0",
+		"RETRY_HOLD": "1m",
 	}
+	if c.unknown == "" {
+		return env
+	}
+
+	env["FORWARD_ON_UNKNOWN"] = c.unknown
+	env["FORWARD_BRAKE_AFTER"] = "0"
 	if c.unknown == "lookup" {
 		env["FORWARD_LOOKUP_URL"] = serviceURL + "/done/{id}"
 	}

@@ -4,8 +4,8 @@
 // processed twice, lost, or left for an operator.
 //
 // The contenders (contenders.go) are the plain consumer, two common ways to add deduplication to it (consumer.go), and
-// rabbitonce. Some also run with a service that has an inbox and so processes each key once. The troubles (troubles.go) are the
-// failures. To time a failure exactly, a proxy holds the POST, its response or the ack.
+// rabbitonce, by default and with each other policy. Some also run with a service that has an inbox and so processes each key
+// once. The troubles (troubles.go) are the failures. To time a failure exactly, a proxy holds the POST, its response or the ack.
 //
 // Each cell has its own queue, Redis database, service and connections, so cells run in parallel. The result is read from
 // the service's journal and the dead letters after the queue has stayed empty for a few seconds.
