@@ -17,6 +17,7 @@
 //   - baseline.go, usual.go and floor.go are the reference consumers, which run as subcommands of this executable.
 //   - service.go is a hand-written HTTP server, because net/http would use most of a small machine's CPU.
 //   - batches.go has the scenarios with batches, and php.go a service in php-fpm.
+//   - policy.go chooses FORWARD_ON_UNKNOWN, on which the number of messages that are claimed ahead depends.
 //   - calls.go measures the round trip of a call, beside a baseline that replies.
 //   - outcome.go holds the results. report.go prints them, and page.go records those that page_tables.go lists.
 //

@@ -69,7 +69,7 @@ func (r *run) environment() map[string]string {
 		"RABBITMQ_URL": r.session.servers.BrokerURL, "REDIS_URL": r.session.servers.RedisURL,
 		"QUEUES": strings.Join(r.queues, ","), "FORWARD_URL": r.service.url,
 		"FORWARD_CONCURRENCY": strconv.Itoa(r.load.concurrency), "PREFETCH": strconv.Itoa(r.load.prefetch),
-		"DEDUP_PREFIX": r.session.prefix, "LOG_LEVEL": "warn",
+		"DEDUP_PREFIX": r.session.prefix, "LOG_LEVEL": "warn", "FORWARD_ON_UNKNOWN": string(r.policy()),
 	}
 	if r.php != nil {
 		env["FORWARD_URL"] = r.php.url()

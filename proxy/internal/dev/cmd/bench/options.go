@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"rabbitonce/forward"
 )
 
 // options are what a session is told.
@@ -18,6 +20,7 @@ type options struct {
 	program             string             // the rabbitonce to measure; "" builds it as it is released
 	against             map[program]string // the paths of other versions to compare it with
 	scenarios           []scenario
+	policy              forward.UnknownPolicy // of every version of rabbitonce, unless a load needs another
 	rounds              int
 	strict              bool   // a missed bound is a failure
 	record              bool   // write the page
@@ -33,6 +36,7 @@ func parseOptions(args []string, getenv func(string) string, complaints io.Write
 	pattern := flags.String("scenario", "", "scenarios to measure: a regular expression for whole `names`; without it the quick ones")
 	flags.IntVar(&o.rounds, "rounds", 9, "rounds of each scenario, fewer for slow ones; figures are medians")
 	flags.Func("against", "rabbitonce `binary` from before a change, to run in the same rounds; may be repeated", o.addEarlier)
+	policy := flags.String("policy", string(defaultPolicy), "FORWARD_ON_UNKNOWN: deadletter or retry; batches always get retry")
 	flags.StringVar(&o.program, "program", "", "rabbitonce `binary` to measure, instead of one that is built")
 	flags.BoolVar(&o.strict, "strict", false, "exit with 1 when a bound is missed")
 	flags.BoolVar(&o.record, "record", false, "write what was measured into the page")
@@ -52,6 +56,12 @@ func parseOptions(args []string, getenv func(string) string, complaints io.Write
 	if o.rounds < 1 {
 		return options{}, fmt.Errorf("-rounds %d: at least one", o.rounds)
 	}
+
+	o.policy = forward.UnknownPolicy(*policy)
+	if err := o.checkPolicy(); err != nil {
+		return options{}, err
+	}
+
 	var err error
 	o.scenarios, err = choose(allScenarios(), *pattern)
 	return o, err

@@ -235,7 +235,8 @@ func quickServiceScenario() scenario {
 		steps: []step{{label: "defaults", load: narrow}, {label: "concurrency 64", load: wide}},
 		bounds: []bound{
 			atLeast(speed, 1).over(programUsual),
-			atLeast(speed, 0.95).over(programBaseline),
+			atLeast(speed, 0.97).over(programBaseline).in("defaults"),
+			atLeast(speed, 0.95).over(programBaseline).in("concurrency 64"),
 			atLeast(speed, 0.9).over(programFloor).in("defaults"),
 			atLeast(speed, 0.6).over(programFloor).in("concurrency 64"),
 		},

@@ -68,7 +68,7 @@ func (s *session) open(ctx context.Context) error {
 	if s.machine, err = describeMachine(ctx, s.servers.BrokerURL, s.store); err != nil {
 		return err
 	}
-	s.say("%s, rabbitonce %s", s.machine, version)
+	s.say("%s, rabbitonce %s, FORWARD_ON_UNKNOWN=%s", s.machine, version, s.policy)
 	return nil
 }
 
