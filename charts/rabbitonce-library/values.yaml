@@ -40,7 +40,7 @@ forwardHealthPath: ""
 # -- Statuses of the health path that mean the service is up (`FORWARD_HEALTH_STATUS`). With `204`, a login or maintenance page holds the queues. Empty: any 2xx.
 forwardHealthStatus: ""
 
-# -- Messages in one request (`FORWARD_BATCH`), if the service understands [batches](../../docs/4-options/batches.md). 0 is off.
+# -- Messages in one request (`FORWARD_BATCH`), if the service understands [batches](../../docs/4-options/batches.md). It needs `env.FORWARD_ON_UNKNOWN`. 0 is off.
 forwardBatch: 0
 
 # -- The reply queues that may get the service's answer as a [reply](../../docs/2-adopt/replies.md) (`REPLY_TO`), such as `amq.*`. Set `forwardStatusDone` to `201,204` with it. Empty: no replies.
@@ -65,7 +65,7 @@ secretsAs: env
 # -- Whole ConfigMaps and Secrets as variables, as in a pod.
 envFrom: []
 
-# -- All other settings, by their names in [configuration.md](../../docs/5-reference/configuration.md). Numbers and booleans become strings. Settings that have their own chart value are refused. `RABBITMQ_URL` and `REDIS_URL` may stand here without a password, which goes into `secrets.RABBITMQ_PASSWORD` or `secrets.REDIS_PASSWORD`. Put a [template](../../docs/5-reference/templates.md#in-a-chart), `FORWARD_DONE_TEXT` and `FORWARD_LOOKUP_TEXT` in single quotes.
+# -- All other settings, by their names in [configuration.md](../../docs/5-reference/configuration.md). Set `FORWARD_ON_UNKNOWN: retry` here only if the service skips repeats; `ORDERING` and `DEADLETTER_MODE: reject` need some value of that setting. Numbers and booleans become strings. Settings that have their own chart value are refused. `RABBITMQ_URL` and `REDIS_URL` may stand here without a password, which goes into `secrets.RABBITMQ_PASSWORD` or `secrets.REDIS_PASSWORD`. Put a [template](../../docs/5-reference/templates.md#in-a-chart), `FORWARD_DONE_TEXT` and `FORWARD_LOOKUP_TEXT` in single quotes.
 env: {}
 
 # Certificates from Secrets of the namespace, mounted as files and read again at each new connection. cert-manager's Secrets fit as they are.

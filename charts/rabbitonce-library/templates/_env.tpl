@@ -55,6 +55,10 @@ The sidecar's env list. All sources meet in one map, so no name comes twice: a s
 {{- $_ := set $env "FORWARD_HEALTH_STATUS" . -}}
 {{- end -}}
 {{- with $sidecar.forwardBatch -}}
+{{- $mayNamePolicy := or $sidecar.envFrom (contains "FORWARD_ON_UNKNOWN" (keys $sidecar.env $sidecar.secrets | join " ")) -}}
+{{- if and $sidecar.queues (not $mayNamePolicy) -}}
+{{- fail "rabbitonce.forwardBatch needs rabbitonce.env.FORWARD_ON_UNKNOWN: set retry if your service skips a repeated Idempotency-Key, or set table or lookup" -}}
+{{- end -}}
 {{- $_ := set $env "FORWARD_BATCH" . -}}
 {{- end -}}
 {{- with $sidecar.replyTo -}}

@@ -28,7 +28,7 @@ lifecycle:
 
 {{/*
 Seconds from the pod's deletion to SIGKILL. Service and sidecar stop one after the other, and the kubelet needs some time of its own.
-The default includes the hook's wait for jobs. The minimum does not, because a job that is cut off is repeated.
+The default includes the hook's wait for jobs. The minimum does not, because a job that is cut off is not lost: its outcome is unknown.
 */}}
 {{- define "rabbitonce.terminationGracePeriodSeconds" -}}
 {{- $least := add (include "rabbitonce.shutdownGraceSeconds" . | int64) (int .Values.rabbitonce.serviceStopSeconds) 5 -}}
