@@ -89,8 +89,8 @@ services:
     cap_drop: [ALL]
     security_opt:
       - no-new-privileges:true
-    # SHUTDOWN_GRACE (25s) and a little more.
-    stop_grace_period: 30s
+    # SHUTDOWN_GRACE (65s) and a little more.
+    stop_grace_period: 70s
     restart: unless-stopped
 
 configs:

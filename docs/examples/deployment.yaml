@@ -9,7 +9,7 @@ spec:
   template:
     metadata: {labels: {app: orders}}
     spec:
-      terminationGracePeriodSeconds: 80  # SHUTDOWN_GRACE + the service's own stop (10 s) + 5 s
+      terminationGracePeriodSeconds: 80  # SHUTDOWN_GRACE (65 s) + the service's own stop (10 s) + 5 s
       initContainers:
         - name: rabbitonce
           image: registry.example.com/rabbitonce:0.11.0
@@ -19,9 +19,8 @@ spec:
             - {name: FORWARD_URL, value: "http://127.0.0.1:8080/orders"}
             - {name: FORWARD_STATUS_DONE, value: "204"}  # your handler answers 204 after its commit
             - {name: HEALTH_DRAIN, value: "true"}  # for the hook below
-            - {name: SHUTDOWN_GRACE, value: 65s}  # FORWARD_TIMEOUT (60s) and 5 s
             - {name: GOMEMLIMIT, value: 57MiB}  # nine tenths of the memory limit
-            # - {name: FORWARD_ON_UNKNOWN, value: deadletter}  # an operator decides after a timeout or crash
+            # - {name: FORWARD_ON_UNKNOWN, value: retry}  # only if your handler skips repeats
           envFrom: [{secretRef: {name: orders-messaging}}]
           ports: [{name: health, containerPort: 8085}]
           startupProbe: {httpGet: {path: /startupz, port: health}, periodSeconds: 1, failureThreshold: 60}

@@ -1,7 +1,7 @@
 <?php
 // Stores each order once, in MariaDB or MySQL. It needs the table processed_messages of docs/2-adopt/handler.md, and:
 // CREATE TABLE orders (body text NOT NULL) ENGINE=InnoDB;
-// Run rabbitonce with FORWARD_STATUS_DONE=204.
+// Run rabbitonce with FORWARD_STATUS_DONE=204 and FORWARD_ON_UNKNOWN=retry.
 ob_start(); // otherwise any output, even a warning, sends the status too early
 http_response_code(500); // if the script ends early, the message is retried
 

@@ -14,7 +14,7 @@ if (strlen($body) !== (int) $_SERVER['CONTENT_LENGTH']) {
 }
 
 // Replace this with your work.
-// After a crash or timeout it can run twice, unless you store the key in the work's transaction.
+// If it fails after it has stored something, the retry stores that again. inbox.php prevents this.
 $key = $_SERVER['HTTP_IDEMPOTENCY_KEY'] ?? 'no ID';
 if (!file_put_contents('/tmp/orders.log', "$key: $body\n", FILE_APPEND)) {
     exit('cannot write the log');

@@ -1,4 +1,4 @@
-// For PostgreSQL. Run rabbitonce with FORWARD_BATCH=100.
+// For PostgreSQL. Run rabbitonce with FORWARD_BATCH=100 and FORWARD_ON_UNKNOWN=retry.
 'use strict';
 
 const http = require('node:http');

@@ -1,5 +1,5 @@
 <?php
-// For PostgreSQL. Run rabbitonce with FORWARD_BATCH=100.
+// For PostgreSQL. Run rabbitonce with FORWARD_BATCH=100 and FORWARD_ON_UNKNOWN=retry.
 declare(strict_types=1);
 
 ob_start(); // otherwise any output, even a warning, sends the status too early

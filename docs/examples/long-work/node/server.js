@@ -1,3 +1,4 @@
+// Run rabbitonce with FORWARD_STATUS_DONE=204 and FORWARD_ON_UNKNOWN=retry.
 'use strict';
 
 const http = require('node:http');
@@ -21,7 +22,7 @@ async function report(headers, word) {
 
 const renderPage = () => sleep(1000); // your work
 
-// A silent job is repeated, so the key is stored with the result. The tables are in ../../inbox/schema.sql.
+// With retry, a silent job is repeated, so the key is stored with the result. The tables are in ../../inbox/schema.sql.
 function storeOnce(headers, order) {
   return pool.query(
     `WITH first AS (INSERT INTO processed_messages (message_id, consumer_name) VALUES ($1, $2) ON CONFLICT DO NOTHING RETURNING 1)

@@ -1,7 +1,7 @@
 <?php
 // For php-fpm. A job occupies a worker: keep pm.max_children above FORWARD_WORK_CONCURRENCY.
 // Set error_log in php.ini, because the web server logs nothing after the answer.
-// Run rabbitonce with FORWARD_STATUS_DONE=204.
+// Run rabbitonce with FORWARD_STATUS_DONE=204 and FORWARD_ON_UNKNOWN=retry.
 declare(strict_types=1);
 
 // Returns the status of the answer, or 503 if there is none.
@@ -17,7 +17,7 @@ function renderPage(): void
     sleep(1); // your work
 }
 
-// A silent job is repeated, so the key is stored with the result. The tables are in ../../inbox/schema.sql.
+// With retry, a silent job is repeated, so the key is stored with the result. The tables are in ../../inbox/schema.sql.
 function storeOnce(object $order): void
 {
     (new PDO('pgsql:'))->prepare(

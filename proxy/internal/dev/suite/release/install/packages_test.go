@@ -98,7 +98,8 @@ func useInstalled(t *testing.T, root, queue string) {
 	must.Succeed(t, client.DeclareQuorum(queue+".dead", nil))
 	must.Succeed(t, client.PublishTo(ctx, queue, amqp.Publishing{MessageId: "1"}, amqp.Publishing{MessageId: "1"}, amqp.Publishing{MessageId: "2"}))
 	shell(t, root, fmt.Sprintf(`printf '%%s\n' RABBITMQ_URL=%q REDIS_URL=%q QUEUES=%s FORWARD_URL=%s ORDERING=queue \
-		HEALTH_ADDR=127.0.0.1:0 ADMIN_ADDR=none >>etc/rabbitonce/environment`, servers.BrokerURL, servers.RedisURL, queue, service.URL))
+		FORWARD_ON_UNKNOWN=deadletter HEALTH_ADDR=127.0.0.1:0 ADMIN_ADDR=none >>etc/rabbitonce/environment`,
+		servers.BrokerURL, servers.RedisURL, queue, service.URL))
 
 	const rabbitonce = `env -i /usr/sbin/chroot . /usr/bin/rabbitonce `
 	expect(t, root, `! `+rabbitonce+`run`, "QUEUES: is required")

@@ -11,7 +11,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
+	"rabbitonce/proxy/internal/dev/kit/configtest"
 	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/must"
 )
@@ -84,7 +86,8 @@ func TestSidecarIsTheSameEverywhere(t *testing.T) {
 		limit, _ := strconv.Atoi(strings.TrimSuffix(sidecar.Resources.Limits["memory"], "Mi"))
 		must.Equal(t, file+": GOMEMLIMIT", strconv.Itoa(limit*9/10)+"MiB", sidecar.env(t)["GOMEMLIMIT"].Value)
 		grace := values.ForwardTimeoutSeconds + 5
-		must.Equal(t, file+": SHUTDOWN_GRACE", strconv.Itoa(grace)+"s", sidecar.env(t)["SHUTDOWN_GRACE"].Value)
+		settings := configtest.Env("SHUTDOWN_GRACE=" + sidecar.env(t)["SHUTDOWN_GRACE"].Value) // empty for the default
+		must.Equal(t, file+": SHUTDOWN_GRACE", time.Duration(grace)*time.Second, configtest.Load(t, settings).ShutdownGrace)
 
 		period := grace + values.ServiceStopSeconds + 5
 		if folder := path.Dir(file); folder == "charts/kustomize/sidecar" { // which only raises the period: see charts/check

@@ -107,7 +107,7 @@ func TestComposeSidecarLivesInTheServicesNetwork(t *testing.T) {
 	}
 	grace, err := time.ParseDuration(sidecar.StopGrace)
 	must.Succeed(t, err)
-	if least := configtest.Load(t, configtest.Env()).ShutdownGrace; grace < least {
+	if least := configtest.Load(t, configtest.Env()).ShutdownGrace; grace <= least {
 		t.Errorf("stop_grace_period is %s, SHUTDOWN_GRACE is %s", grace, least)
 	}
 }

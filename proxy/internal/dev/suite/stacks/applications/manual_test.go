@@ -67,7 +67,10 @@ func (d deployment) settingsFile(addr string, changes fixture.Env) string {
 // environment names the broker, the store and the queue. It also shortens the waits after a crash.
 func (d deployment) environment() fixture.Env {
 	env := d.Settings(fixture.Env{"FORWARD_TIMEOUT": "20s", "DEDUP_LEASE": "10s", "ADMIN_ADDR": "none"})
+
+	// The environment would override the manual's file.
 	delete(env, "FORWARD_URL")
+	delete(env, "FORWARD_ON_UNKNOWN")
 	return env
 }
 

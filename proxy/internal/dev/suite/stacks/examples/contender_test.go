@@ -60,13 +60,19 @@ func newContender(t *testing.T, name string, service *service, redis *testkit.Re
 	c := prepareContender(t, name, service, redis)
 	origin, _ := service.urls(c.way.Addr)
 	maps.Copy(c.env, settings(t, file, origin))
+	if file == "" {
+		c.env["FORWARD_ON_UNKNOWN"] = "retry" // as the instructions of the examples with an inbox say
+	}
+	if c.env["FORWARD_ON_UNKNOWN"] == "" {
+		delete(c.env, "FORWARD_UNKNOWN_MAX") // the default never resends, and warns of this setting
+	}
 	maps.Copy(c.env, more)
 	must.Succeed(t, c.start())
 	must.Succeed(t, c.replica.WaitReady(t.Context()))
 	return c
 }
 
-// prepareContender returns a contender with the common settings, whose sidecar has not started.
+// prepareContender returns a contender with the common settings and no policy, whose sidecar has not started.
 func prepareContender(t *testing.T, name string, service *service, redis *testkit.Redis) *contender {
 	t.Helper()
 	way := fixture.New(t).StartFaultProxy(service.addr, testkit.Raw)

@@ -75,7 +75,7 @@ type entrant struct {
 	name     string
 	language language
 	source   string // its folder
-	file     string // with settings; empty: the defaults
+	file     string // with settings; empty: only FORWARD_ON_UNKNOWN=retry
 	judge    func(*stage, *contender, int)
 }
 
@@ -316,7 +316,8 @@ func (s *stage) settle(n int) {
 func (s *stage) busy(n int) string {
 	for _, c := range s.contenders {
 		done := s.ask(c, "select count(distinct order_id) from invoices")
-		if done != strconv.Itoa(n) && c.env["FORWARD_ON_UNKNOWN"] != "deadletter" {
+		leavesDeadLetters := c.env["FORWARD_ON_UNKNOWN"] == ""
+		if done != strconv.Itoa(n) && !leavesDeadLetters {
 			return fmt.Sprintf("%s has invoices for %s of %d orders", c.name, done, n)
 		}
 	}
