@@ -4,6 +4,7 @@ package services
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -48,10 +49,12 @@ func (z hazard) run(t *testing.T, r recipe, settings env, want harm) {
 // hazards returns them by the recipe's name.
 func hazards() map[string][]hazard {
 	return map[string][]hazard{
-		haproxyRecipe.name: haproxyHazards(),
-		caddyRecipe.name:   caddyHazards(),
-		traefikRecipe.name: traefikHazards(),
-		varnishRecipe.name: {emptyBodyReplayed(`set bereq.http.Connection = "close";`)},
+		nginxRecipe.name:    nginxHazards(),
+		nginxFPMRecipe.name: nginxHazards(),
+		haproxyRecipe.name:  haproxyHazards(),
+		caddyRecipe.name:    caddyHazards(),
+		traefikRecipe.name:  traefikHazards(),
+		varnishRecipe.name:  {emptyBodyReplayed(`set bereq.http.Connection = "close";`)},
 	}
 }
 
@@ -73,6 +76,28 @@ func brokenAnswerCompleted(edits ...edit) hazard {
 		event:          publishing("break-chunks", "{}"),
 		unsafeSettings: env{"FORWARD_STATUS_DONE": ""},
 		harm:           harm{Lost: 1},
+	}
+}
+
+func nginxHazards() []hazard {
+	// With a health path, a probe precedes the first message after an idle second. Only a busy queue would meet the stop.
+	noProbeFirst := maps.Clone(noHealthPath)
+	maps.Copy(noProbeFirst, unsetPolicy)
+
+	return []hazard{
+		{
+			name:        "stop-answered-502",
+			settings:    noProbeFirst,
+			event:       stopAndReturn,
+			unsafeEdits: []edit{{"error_page 502 = @gone;", ""}},
+			harm:        harm{Dead: 1},
+		},
+		{
+			name:        "crash-answered-503",
+			event:       crashAndReturn,
+			unsafeEdits: []edit{{"$upstream_bytes_sent = 0", "$upstream_addr"}}, // which always holds
+			harm:        harm{Unflagged: 1},
+		},
 	}
 }
 
@@ -177,6 +202,16 @@ func publishing(command, body string) func(*serverTest) {
 func crashAndReturn(s *serverTest) {
 	s.killAfterWork()
 	s.awaitMetric(pausedForService, 1)
+	s.Must(s.host.keepers[0].start())
+}
+
+// stopAndReturn sends one message to a service that was stopped while it was idle.
+func stopAndReturn(s *serverTest) {
+	s.Must(s.host.keepers[0].close())
+
+	s.publish(s.batch("meanwhile", 1, nil)...)
+	s.awaitMetric(pausedForService, 1)
+
 	s.Must(s.host.keepers[0].start())
 }
 

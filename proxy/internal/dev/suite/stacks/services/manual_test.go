@@ -18,6 +18,7 @@ func TestServersAsTheManualConfiguresThem(t *testing.T) {
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
 			t.Run("recipe-killed-and-away", func(t *testing.T) { r.testKilledAndAway(t, nil) })
+			t.Run("recipe-killed-under-the-default-policy", r.testKilledUnderTheDefaultPolicy)
 			if !r.php {
 				t.Run("recipe-broken-answers", r.testBrokenAnswers)
 			}
@@ -45,6 +46,20 @@ func (r recipe) testKilledAndAway(t *testing.T, settings env) {
 
 	must.Equal(t, "harm", harm{}, s.harm())
 	must.Equal(t, "the interrupted request was repeated", true, len(s.story(victim.id).requests) > 1)
+}
+
+// testKilledUnderTheDefaultPolicy: the message whose work is done but not answered is a dead letter, and is not sent again.
+func (r recipe) testKilledUnderTheDefaultPolicy(t *testing.T) {
+	t.Parallel()
+	s := r.start(t, unsetPolicy)
+
+	victim := s.killAfterWork()
+	s.awaitMetric(pausedForService, 1)
+	s.Must(s.host.keepers[0].start())
+	s.publish(s.batch("afterwards", workers, nil)...)
+
+	must.Equal(t, "harm", harm{Dead: 1}, s.harm())
+	must.Equal(t, "requests of the interrupted message", 1, len(s.story(victim.id).requests))
 }
 
 // killAfterWork publishes a message, and kills the service when the work is done and not yet answered.
