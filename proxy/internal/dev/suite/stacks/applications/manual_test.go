@@ -43,7 +43,7 @@ func (a *application) deploy(t *testing.T) deployment {
 // settingsFile saves the manual's settings, with addr in place of the server of FORWARD_URL. Each of changes replaces a
 // setting, or removes it if empty.
 func (d deployment) settingsFile(addr string, changes fixture.Env) string {
-	settings := fixture.Env{"FORWARD_RATE": fixture.Submatch(d.T, doctest.Read(d.T, guidePage), `(?m)^FORWARD_RATE=(.*)`)}
+	settings := fixture.Env{"FORWARD_RATE": "10"} // the application shares its cores with the other tests
 	for _, setting := range settingInManual.FindAllStringSubmatch(strings.Join(d.app.settings, ""), -1) {
 		settings[setting[1]] = secretInManual.ReplaceAllLiteralString(setting[2], d.app.secret)
 	}

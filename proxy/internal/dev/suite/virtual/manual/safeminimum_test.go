@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/internal/dev/kit/doctest"
 	"rabbitonce/proxy/internal/dev/kit/must"
 	"rabbitonce/proxy/internal/dev/kit/world"
@@ -18,13 +19,10 @@ const safeMinimumPage = "docs/2-adopt/unchanged-application.md"
 
 // safeMinimum returns those settings of the page's first example that judge an answer.
 func safeMinimum(t *testing.T) []string {
-	page := doctest.Read(t, safeMinimumPage)
+	example := strings.Split(doctest.Read(t, safeMinimumPage), "```")[1]
+	judging := regexp.MustCompile(`(?m)^FORWARD_(HEALTH|STATUS|ON)_.*`).FindAllString(example, -1)
 
-	var settings []string
-	for _, name := range []string{"FORWARD_HEALTH_PATH", "FORWARD_STATUS_DONE", "FORWARD_STATUS_UNKNOWN", "FORWARD_ON_UNKNOWN"} {
-		settings = append(settings, regexp.MustCompile(`(?m)^`+name+`=.*`).FindString(page))
-	}
-	return settings
+	return append([]string{world.DefaultPolicy}, judging...)
 }
 
 // statusesIn returns the statuses and ranges that a text names, one by one and in order.
@@ -65,10 +63,11 @@ func TestTheSafeMinimumRepeatsSavedWorkOnlyAfterTheStatusesThatTheManualNames(t 
 	}{
 		"a bare status":  {world.Reply{}, "200-599", withoutHeader},
 		"Retry-After":    {world.Reply{Header: retryAfter}, "200-599", table},
-		"nginx's page":   {world.Reply{Body: nginx}, "499-599", ""},
-		"HAProxy's page": {world.Reply{Body: haproxy}, "499-504", ""},
+		"a slow answer":  {world.Reply{Delay: 10 * time.Second}, "400-429, 503", ""},
+		"nginx's page":   {world.Reply{Body: nginx}, "499-599", "503"},
+		"HAProxy's page": {world.Reply{Body: haproxy}, "499-504", "503"},
 		"Varnish's page": {world.Reply{Body: varnish, Header: retryAfter}, "499-504", ""},
-		"Envoy's page":   {world.Reply{Body: envoy}, "499-504", ""},
+		"Envoy's page":   {world.Reply{Body: envoy}, "499-504", "503"},
 	} {
 		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {
 			ids := statusesIn(t, c.sent)
@@ -96,7 +95,7 @@ func TestTheSafeMinimumRepeatsSavedWorkOnlyAfterTheStatusesThatTheManualNames(t 
 	}
 }
 
-func TestMaintenanceCostsTheSafeMinimumOneDeadLetter(t *testing.T) {
+func TestMaintenanceCostsTheSafeMinimumNoDeadLetter(t *testing.T) {
 	world.Run(t, world.Options{Environ: safeMinimum(t)}, func(t *testing.T, w *world.World) {
 		maintenance := world.Reply{Status: http.StatusServiceUnavailable, Header: http.Header{"Retry-After": {"30"}}}
 		w.Handle(func(world.Request) world.Reply {
@@ -115,7 +114,38 @@ func TestMaintenanceCostsTheSafeMinimumOneDeadLetter(t *testing.T) {
 		w.HandleGet(world.Always(world.Reply{}))
 		time.Sleep(2 * time.Minute)
 
-		w.Want("requests", len(w.Requests()), len(ids))
-		w.WantFinished(ids[0] + " unknown-outcome")
+		for _, id := range ids {
+			w.WantRecord(id, dedup.StateDone)
+		}
+		w.WantFinished()
 	})
+}
+
+func TestEachKindOfSuccessNeedsTheSettingsThatTheManualNames(t *testing.T) {
+	data := world.Reply{Status: http.StatusOK, Body: `{"id":17}`}
+	page := world.Reply{Status: http.StatusOK, Body: "<!DOCTYPE html><html><body>Order saved</body></html>"}
+	redirect := world.Reply{Status: http.StatusSeeOther, Header: http.Header{"Location": {"/orders/17"}}}
+
+	for name, c := range map[string]struct {
+		success     world.Reply
+		settings    []string
+		requests    int
+		deadLetters []string
+	}{
+		"data":                     {data, nil, 1, nil},
+		"a page with its text":     {page, []string{"FORWARD_DONE_TEXT=Order saved"}, 1, nil},
+		"a page without it":        {page, nil, 1, []string{"order unknown-outcome"}},
+		"a redirect with its text": {redirect, []string{"FORWARD_STATUS_DONE=303", "FORWARD_DONE_TEXT=/orders/"}, 1, nil},
+		"a redirect without it":    {redirect, nil, 6, []string{"order attempts-exhausted"}},
+	} {
+		world.RunCase(t, name, world.Options{Environ: append(safeMinimum(t), c.settings...)}, func(_ *testing.T, w *world.World) {
+			w.Handle(world.Always(c.success))
+			w.Start("first")
+			w.Publish("order")
+			time.Sleep(time.Hour)
+
+			w.Want("requests", len(w.Requests()), c.requests)
+			w.WantFinished(c.deadLetters...)
+		})
+	}
 }

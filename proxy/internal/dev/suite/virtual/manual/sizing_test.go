@@ -1,7 +1,6 @@
 package manual
 
 import (
-	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
@@ -21,7 +20,7 @@ const sizingPage = "docs/5-reference/sizing.md"
 
 var searchingForTheMark = []string{
 	"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=http://" + world.ServiceAddress + "/search?q={mark}", "FORWARD_LOOKUP_TEXT={mark}",
-	"FORWARD_HEADERS=X-Mark: {mark}", "FORWARD_HEALTH_PATH=/health", "FORWARD_STATUS_UNKNOWN=499-599",
+	"FORWARD_HEADERS=X-Mark: {mark}", "FORWARD_HEALTH_PATH=/health",
 }
 
 // slowShop has no inbox. It works off every request, also one whose caller has left.
@@ -107,19 +106,21 @@ func exampleSettings(t *testing.T, page, heading string) (settings []string) {
 	return settings
 }
 
-func TestTheSizingExampleRepeatsWorkOnlyWithoutItsSettings(t *testing.T) {
+func TestTheSizingExampleHasUnknownOutcomesOnlyWithoutItsSettings(t *testing.T) {
 	const perQueue = 8
 	queues := []string{world.Queue, "refunds"}
 
 	for name, c := range map[string]struct {
-		settings []string
-		repeats  bool
+		settings    []string
+		deadLetters bool
+		repeats     bool
 	}{
-		"the defaults":       {nil, true},
-		"the shown settings": {exampleSettings(t, sizingPage, "## Settings that avoid repeats"), false},
+		"the defaults":       {deadLetters: true},
+		"retry":              {settings: []string{"FORWARD_ON_UNKNOWN=retry"}, repeats: true},
+		"the shown settings": {settings: exampleSettings(t, sizingPage, "## Settings that avoid repeats")},
 	} {
 		// A prefetch of 4 spreads so few messages over both replicas.
-		environ := append([]string{"QUEUES=" + strings.Join(queues, ","), "PREFETCH=4"}, c.settings...)
+		environ := append([]string{"QUEUES=" + strings.Join(queues, ","), "PREFETCH=4", world.DefaultPolicy}, c.settings...)
 
 		world.RunCase(t, name, world.Options{Environ: environ}, func(_ *testing.T, w *world.World) {
 			shop := openShop(w, 9, 50*time.Second, 0)
@@ -133,7 +134,7 @@ func TestTheSizingExampleRepeatsWorkOnlyWithoutItsSettings(t *testing.T) {
 				}
 			}
 
-			if !c.repeats { // they must also cover a restart of the store, and a deploy
+			if !c.deadLetters && !c.repeats { // they must also cover a restart of the store, and a deploy
 				time.Sleep(time.Second)
 				w.SetStoreDown(true)
 				time.Sleep(45 * time.Second)
@@ -145,6 +146,9 @@ func TestTheSizingExampleRepeatsWorkOnlyWithoutItsSettings(t *testing.T) {
 
 			w.Until(20 * time.Minute)
 			shop.wantBooked(w, len(queues)*perQueue, c.repeats)
+
+			deadLetters := len(w.Broker.Messages(world.DeadLetterQueue)) + len(w.Broker.Messages("refunds.dead"))
+			w.Want("there are dead letters", deadLetters > 0, c.deadLetters)
 		})
 	}
 }
@@ -166,16 +170,13 @@ func TestEachTimeoutForALongLockPreventsADoubleBooking(t *testing.T) {
 		"a time limit and a search":        {timeout: withTimeLimit, timeLimit: 90 * time.Second, settings: searchingForTheMark},
 		"a search":                         {timeout: withSearch, settings: searchingForTheMark},
 		"neither":                          {timeout: withNeither},
+		"neither, by default":              {timeout: withNeither, settings: []string{world.DefaultPolicy}},
 		"a time limit that stops nothing":  {timeout: withTimeLimit, settings: searchingForTheMark, repeats: true},
 		"the search's timeout, without it": {timeout: withSearch, repeats: true},
 	} {
-		timeout, err := time.ParseDuration(c.timeout)
-		must.Succeed(t, err)
+		environ := append([]string{"FORWARD_TIMEOUT=" + c.timeout}, c.settings...)
 
-		longer := timeout + 5*time.Second
-		limits := []string{"FORWARD_TIMEOUT=" + c.timeout, fmt.Sprint("DEDUP_LEASE=", longer), fmt.Sprint("SHUTDOWN_GRACE=", longer)}
-
-		world.RunCase(t, name, world.Options{Environ: slices.Concat(c.settings, limits)}, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, name, world.Options{Environ: environ}, func(_ *testing.T, w *world.World) {
 			shop := openShop(w, 5, time.Second, c.timeLimit)
 			w.Start("first")
 			w.Publish("before-the-lock")

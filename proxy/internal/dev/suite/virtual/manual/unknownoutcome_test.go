@@ -52,7 +52,7 @@ func TestTheStepsForAnUnknownOutcomeWorkWhileTheSearchIsBroken(t *testing.T) {
 	options := world.Options{Environ: []string{
 		"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=http://" + world.ServiceAddress + "/search?q={mark}",
 		"FORWARD_LOOKUP_TEXT={mark}", "FORWARD_HEADERS=X-Ref: {mark}", "FORWARD_HEALTH_PATH=/health",
-		"FORWARD_STATUS_UNKNOWN=499-599", "RETRY_MAX_AGE=30m",
+		"RETRY_MAX_AGE=30m",
 	}}
 	searchOff := regexp.MustCompile(`FORWARD_ON_UNKNOWN=\w+`).FindString(doctest.Section(t, deadLettersPage, "### If the search is broken"))
 
