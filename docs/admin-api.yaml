@@ -472,7 +472,6 @@ components:
         oldest_post: {type: string, format: date-time, description: "when the oldest request in flight was sent; only while there is one"}
         retrying: {type: integer, description: "messages that did not succeed here and will be retried; only when there are any, and 100 at most"}
         unclaimable: {type: integer, description: "messages whose keys in the store hold what another program wrote; only when there are any"}
-        suspicious_answers: {type: array, items: {$ref: '#/components/schemas/Suspicion'}, description: "only for an hour after such an answer"}
         set_aside: {type: integer, description: "messages that are too large for the memory limit or for a dead letter; only when there are any"}
         memory: {$ref: '#/components/schemas/Part', description: "only while a large message waits for memory; the problem names the queues that hold it"}
         warnings: {type: array, items: {type: string}, description: "ways in which the broker can delete messages"}
@@ -490,7 +489,7 @@ components:
         claim_ms: {type: integer, description: "how long the store takes to answer a claim"}
         remedy: {type: string}
     Unlisted:
-      description: "The latest 2xx that FORWARD_STATUS_DONE does not list, or answer that lacks FORWARD_DONE_TEXT, unless an outage explains it"
+      description: "The latest 2xx that FORWARD_STATUS_DONE does not list, or success that lacks FORWARD_DONE_TEXT or looks like an error, unless an outage explains it"
       type: object
       required: [status, done, since, last]
       properties:
@@ -498,6 +497,8 @@ components:
         content_type: {type: string}
         done: {type: string, description: "FORWARD_STATUS_DONE"}
         lacks_text: {type: boolean, description: "present if the status is listed, but FORWARD_DONE_TEXT is missing"}
+        problem: {type: string, description: "present if the status means success, but the answer looks like an error"}
+        remedy: {type: string, description: "present with problem"}
         since: {type: string, format: date-time, description: "the first of these answers"}
         last: {type: string, format: date-time}
     Table:
@@ -512,16 +513,6 @@ components:
         waiting_for_transaction: {type: integer, description: "the same for messages whose latest look found an open transaction"}
         open_since: {type: string, format: date-time, description: "when the longest wait for a transaction began"}
         pids: {type: array, items: {type: string}, description: "the PostgreSQL sessions that it waits for; a prepared transaction shows as prepared"}
-    Suspicion:
-      type: object
-      required: [kind, what, remedy, count, since, last]
-      properties:
-        kind: {type: string, description: "as in the log, such as web-page"}
-        what: {type: string}
-        remedy: {type: string}
-        count: {type: integer, description: "answers of this kind"}
-        since: {type: string, format: date-time}
-        last: {type: string, format: date-time}
     Backlog:
       description: "The queue as a whole, renewed every 30 seconds; see docs/3-run/monitoring.md#the-queue-as-a-whole"
       type: object

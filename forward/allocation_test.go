@@ -10,8 +10,9 @@ import (
 // The plainest request costs next to nothing in allocations.
 func TestPostAllocations(t *testing.T) {
 	for name, answer := range map[string]string{
-		"200": "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n",
-		"204": "HTTP/1.1 204 No Content\r\nServer: nginx\r\nConnection: keep-alive\r\n\r\n",
+		"200":  "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n",
+		"204":  "HTTP/1.1 204 No Content\r\nServer: nginx\r\nConnection: keep-alive\r\n\r\n",
+		"JSON": "HTTP/1.1 200 OK\r\nContent-Length: 38\r\n\r\n" + `{"ok":true,"errors":[],"paid":false}` + "\r\n",
 	} {
 		t.Run(name, func(t *testing.T) { wantFewAllocations(t, answer) })
 	}

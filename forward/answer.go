@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	"rabbitonce/forward/internal/suspicious"
+	"rabbitonce/forward/internal/falsesuccess"
 )
 
 const (
@@ -31,8 +31,10 @@ func (p *post) readAnswer(ctx context.Context, conn *conn) (result Result, reusa
 
 	// needsHeader is true for every status that is not a success, so this answer is one.
 	rawHeader := buffered[:len(buffered)-len(body)]
+	if p.signOf(&falsesuccess.Answer{Status: status, RawHeader: rawHeader, Body: body}) != falsesuccess.None {
+		return p.readFullAnswer(ctx, conn)
+	}
 	result = p.applyBodyRules(Result{Outcome: Done, Status: status}, nil, body)
-	p.reportIfSuspicious(&result, &suspicious.Answer{RawHeader: rawHeader, Body: body})
 
 	_, _ = conn.reader.Discard(len(buffered)) // discarding buffered data cannot fail
 	return result, !conn.hasUnread()
@@ -59,13 +61,13 @@ func (p *post) readFullAnswer(ctx context.Context, conn *conn) (result Result, r
 
 	start, err := p.readStart(body)
 	if err != nil {
-		return p.incompleteResult(status, start, p.wrapReadError(ctx, err)), false
+		return p.incompleteResult(status, response.Header, start, p.wrapReadError(ctx, err)), false
 	}
 
 	result = p.classifyAnswer(status, response.Header, start)
 	if result.Succeeded() {
 		if err := p.finishSuccess(conn, response, body, start, &result); err != nil {
-			return p.incompleteResult(status, start, p.unfinishedAnswer(p.wrapReadError(ctx, err))), false
+			return p.incompleteResult(status, response.Header, start, p.unfinishedAnswer(p.wrapReadError(ctx, err))), false
 		}
 	}
 
@@ -74,11 +76,16 @@ func (p *post) readFullAnswer(ctx context.Context, conn *conn) (result Result, r
 	if wasDone && result.Outcome != Done {
 		result.Excerpt = p.excerpt(start) // that of a success may have secrets
 	}
+
+	p.checkSuccess(&result, falsesuccess.Answer{Header: response.Header, Body: start, Fatal: p.lateFatal != nil})
+	if p.lateFatal != nil && result.FalseSuccess() != nil {
+		result.Excerpt, result.PageText = p.excerpt(p.lateFatal), "" // the start would hide the error
+	}
+
+	p.withholdSourceCode(&result, response.Header, start)
 	if result.Outcome != Done {
 		result.Answer = nil
 	}
-
-	p.reportIfSuspicious(&result, &suspicious.Answer{Header: response.Header, Body: start})
 
 	reusable = body.ended() && !response.Close && !announcesForbiddenBody(response) && !conn.hasUnread()
 	return result, reusable
@@ -109,16 +116,18 @@ func (p *post) wrapReadError(ctx context.Context, err error) error {
 }
 
 // incompleteResult returns the result of an answer that broke off with err.
-func (p *post) incompleteResult(status int, body []byte, err error) Result {
+func (p *post) incompleteResult(status int, header http.Header, body []byte, err error) Result {
 	p.gotTLSRefusal = isTLSRefusal(status, body)
 
-	return Result{
+	result := Result{
 		Outcome: Unknown,
 		Status:  status,
 		Origin:  originOf(status, body),
 		Excerpt: p.excerpt(body),
 		Err:     err,
 	}
+	p.withholdSourceCode(&result, header, body)
+	return result
 }
 
 // readStart reads the answer's body, up to the request's limit, into the post's reusable buffer.

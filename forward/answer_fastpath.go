@@ -77,6 +77,7 @@ func cutSimpleHeaders(text []byte) (length int, body []byte, ok bool) {
 			}
 		case equalFold(name, "Connection") && !equalFold(value, "keep-alive"),
 			equalFold(name, "Transfer-Encoding"),
+			equalFold(name, "Content-Encoding"),
 			equalFold(name, actionHeader),
 			equalFold(name, "Retry-After"):
 			return 0, nil, false

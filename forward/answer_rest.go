@@ -6,6 +6,9 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"rabbitonce/forward/internal/falsesuccess"
+	"rabbitonce/forward/internal/fastcgi"
 )
 
 // The start of an answer decides its outcome. But hanging up after it aborts a handler that is still printing, and has
@@ -16,6 +19,10 @@ import (
 
 // maxLinger is how long a settled success waits for its rest. A reply waits for its body until FORWARD_TIMEOUT.
 const maxLinger = 2 * time.Second
+
+// maxFatalReport is how much is kept of a late fatal error. That is more than an excerpt, so that the cut splits no
+// secret in one.
+const maxFatalReport = 8 * maxExcerpt
 
 // finishSuccess reads a success to its end, and keeps its body if the request asks for that. start is what has been
 // read. An error means that the answer broke off, and that the work may be unfinished.
@@ -40,10 +47,17 @@ func (p *post) finishSuccess(conn *conn, response *http.Response, body *bodyRead
 		}()
 	}
 
-	found := p.scanForFailText(response.StatusCode, response.Header, io.MultiReader(bytes.NewReader(read), body))
-	_, err := io.Copy(io.Discard, body)
+	fatal := fastcgi.NewFatalFinder(maxFatalReport) // PHP prints its errors last
+	whole := io.TeeReader(io.MultiReader(bytes.NewReader(read), body), fatal)
+
+	found := p.scanForFailText(response.StatusCode, response.Header, whole)
+	_, err := io.Copy(io.Discard, whole)
 	if err != nil && !isSettled {
 		return err
+	}
+
+	if !falsesuccess.StartsLikeJSON(start) { // which may quote a report
+		p.lateFatal = fatal.Report()
 	}
 
 	if found != nil {

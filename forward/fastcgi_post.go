@@ -10,8 +10,8 @@ import (
 	"net/http"
 	"strings"
 
+	"rabbitonce/forward/internal/falsesuccess"
 	"rabbitonce/forward/internal/fastcgi"
-	"rabbitonce/forward/internal/suspicious"
 )
 
 // maxFastCGISettings is how much the settings may use of the 64 KiB that FastCGI has for path and headers.
@@ -69,7 +69,7 @@ func (fastCGI) readAnswer(ctx context.Context, p *post, conn *conn) (result Resu
 	})
 	if err != nil {
 		err = p.wrapError(ctx, "after the request began to be sent", err)
-		result = p.incompleteResult(answer.Status, answer.Body, err)
+		result = p.incompleteResult(answer.Status, answer.Header, answer.Body, err)
 	} else {
 		result = p.classifyAnswer(answer.Status, answer.Header, answer.Body)
 		if result.Outcome == Done && failText != nil { // it came after the start
@@ -77,12 +77,13 @@ func (fastCGI) readAnswer(ctx context.Context, p *post, conn *conn) (result Resu
 		}
 
 		result.applyPHPProblem(&answer)
-		p.reportIfSuspicious(&result, &suspicious.Answer{
+		p.checkSuccess(&result, falsesuccess.Answer{
 			Header: answer.Header,
 			Body:   answer.Body,
 			Stderr: answer.Stderr,
 			Fatal:  answer.Fatal != nil,
 		})
+		p.withholdSourceCode(&result, answer.Header, answer.Body)
 	}
 
 	if result.Outcome == Done {

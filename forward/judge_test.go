@@ -69,7 +69,7 @@ func TestTheOriginOfAnAnswer(t *testing.T) {
 		"a proxy's ambiguous 503":      {503, varnish, false, FromProxyAmbiguous, Unknown},
 		"the same, compressed":         {503, strings.Repeat(varnish, 9), true, FromProxyAmbiguous, Unknown},
 		"the same page as a 502":       {502, varnish, false, FromProxy, Unknown},
-		"a success that quotes a page": {200, varnish, false, FromService, Done},
+		"a success that quotes a page": {201, varnish, false, FromService, Done},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := newHTTPServer(t, func(w http.ResponseWriter, _ *http.Request) {

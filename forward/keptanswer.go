@@ -19,8 +19,6 @@ var ErrAnswerTooLarge = fmt.Errorf("the answer's body has more than %d bytes", M
 var errInvalidLength = errors.New("the answer's Content-Length is invalid")
 
 // Answer is the service's answer to a request that is done.
-//
-// Keeping an answer never changes an outcome: that is decided by the same rules as for any request.
 type Answer struct {
 	Status int
 	Header http.Header
@@ -78,11 +76,7 @@ func (p *post) readFastCGIAnswer(in io.Reader, scan fastcgi.Scan) (answer fastcg
 
 	answer, err = fastcgi.ScanAnswer(in, MaxKeptAnswer+1, scan)
 	kept = &Answer{Status: answer.Status, Header: answer.Header}
-	if answer.Fatal != nil { // the script may have sent Delivery-Action: done before it died
-		kept.Err = fastcgi.ErrFatal
-	} else {
-		kept.setBody(answer.Body)
-	}
+	kept.setBody(answer.Body)
 
 	answer.Body = answer.Body[:min(len(answer.Body), limit)]
 	answer.Stderr = answer.Stderr[:min(len(answer.Stderr), limit)]

@@ -110,8 +110,6 @@ func TestTheBodyOfAScriptThatDiedIsNotKept(t *testing.T) {
 
 	result := newTestClient(t, url).Post(t.Context(), &Request{KeepAnswer: true})
 
-	checkOutcome(t, result, Done)
-	if result.Answer.Err == nil || result.Answer.Body != nil {
-		t.Errorf("kept %q, with the error %v", result.Answer.Body, result.Answer.Err)
-	}
+	checkOutcome(t, result, Unknown)
+	wantEqual(t, "kept", false, result.Answer != nil)
 }

@@ -38,6 +38,15 @@ func (c *Config) checkLongWork() (problems []error) {
 	return problems
 }
 
+// MayRunJob reports whether the service may have started a job. A complete answer that was meant to end the work has
+// started none, even if it does not count.
+func (r Result) MayRunJob() bool {
+	if falseSuccess := r.FalseSuccess(); falseSuccess != nil {
+		return falseSuccess.mayHideJob()
+	}
+	return r.Outcome == Accepted || r.Outcome == Unknown
+}
+
 // checkOffer turns Accepted into Unknown if the request offered no URL for reporting on a job.
 func (r *Result) checkOffer(reportURL string) {
 	if reportURL == "" && r.Outcome == Accepted {

@@ -67,7 +67,7 @@ func TestSeveralActionsMustAgree(t *testing.T) {
 		"two headers":                {okLine + "Delivery-Action: done\r\nDelivery-Action: fail\r\n" + emptyBody, Unknown},
 		"a list":                     {okLine + "Delivery-Action: reject, done\r\n" + emptyBody, Unknown},
 		"done and an unknown word":   {"HTTP/1.1 500 Oh\r\nDelivery-Action: retry, done\r\n" + emptyBody, Unknown},
-		"only unknown words":         {okLine + "Delivery-Action: stored, mailed\r\n" + emptyBody, Done},
+		"only unknown words":         {okLine + "Delivery-Action: stored, mailed\r\n" + emptyBody, Unknown},
 		"a trailer denies a success": {okLine + allTheChunks + "Delivery-Action: fail\r\n\r\n", Unknown},
 		"a trailer agrees":           {okLine + allTheChunks + "Delivery-Action: done\r\n\r\n", Done},
 		"a trailer makes no success": {"HTTP/1.1 500 Oh\r\n" + allTheChunks + "Delivery-Action: done\r\n\r\n", Fail},

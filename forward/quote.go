@@ -51,8 +51,8 @@ func (q *quotes) setSearch(line string) {
 
 // quote returns an answer's WWW-Authenticate and text as one line. A proxy's own page says no more than its status.
 func (c *Client) quote(answer proxies.Answer) string {
-	text := readable.Decode(answer.Header, answer.Body, maxAnswerBody)
-	if c.seeksFailText(answer.Status) {
+	text, hadSource := withoutSourceCode(readable.Decode(answer.Header, answer.Body, maxAnswerBody))
+	if c.seeksFailText(answer.Status) && !hadSource {
 		found := new(readable.Finder).FindIn(answer.Header, answer.Body, c.failText)
 		at := bytes.Index(text, c.failText)
 		if isNearStart := at >= 0 && at <= maxQuote/2; found != nil && !isNearStart {

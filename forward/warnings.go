@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // warningBoard keeps the warnings that stand, by their message.
@@ -40,14 +41,14 @@ type warnings struct {
 	warnedHeaderCase  atomic.Bool
 	warnedSpringBatch atomic.Bool
 	warnedEnvelope    atomic.Bool
+
+	stderrLogged atomic.Pointer[time.Time] // nil before the first line
 }
 
-// SetLogger makes the client warn of likely mistakes in its settings, and of suspicious answers. Call it before the
-// first request.
+// SetLogger makes the client warn of likely mistakes in its settings. Call it before the first request.
 func (c *Client) SetLogger(log *slog.Logger) {
 	c.warnings.board = &logBoard{log: log}
 	c.warnings.log = log
-	c.reporter.Log = log
 }
 
 // SetWarnings sends the warnings of likely mistakes to board instead of the logger. The client calls Warn as it would

@@ -4,6 +4,7 @@
 2-adopt/event-types.md#limits: 2-adopt/handler.md#several-event-types
 2-adopt/transactions.md: 2-adopt/handler.md
 2-adopt/transactions.md#cases-to-look-for: 2-adopt/handler.md#what-a-transaction-changes
+3-run/monitoring.md#suspicious-answers: 5-reference/http.md#answers-that-look-like-errors
 3-run/pausing.md: 3-run/operations.md
 3-run/pausing.md#if-the-store-fails: 3-run/operations.md#limits-of-a-pause
 3-run/pausing.md#limits-of-pausing-all-replicas: 3-run/operations.md#limits-of-a-pause

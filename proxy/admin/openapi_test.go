@@ -16,7 +16,6 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"rabbitonce/dedup/advice"
-	"rabbitonce/forward"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/inspect"
 	"rabbitonce/proxy/internal/dev/kit/doctest"
@@ -72,8 +71,7 @@ func apiSchemas() map[string]reflect.Type {
 		"SharedIDs":    reflect.TypeFor[sharedid.Report](),
 		"WithoutID":    reflect.TypeFor[statuspkg.WithoutID](),
 		"Advice":       reflect.TypeFor[advice.Advice](), "Place": reflect.TypeFor[advice.PlaceFacts](),
-		"Suspicion": reflect.TypeFor[forward.Suspicion](),
-		"Records":   reflect.TypeFor[RecordsAnswer](), "Record": reflect.TypeFor[inspect.RecordInfo](), "Forgotten": reflect.TypeFor[forgottenAnswer](),
+		"Records": reflect.TypeFor[RecordsAnswer](), "Record": reflect.TypeFor[inspect.RecordInfo](), "Forgotten": reflect.TypeFor[forgottenAnswer](),
 		"Batches": reflect.TypeFor[statuspkg.Batches](),
 		"Jobs":    reflect.TypeFor[statuspkg.Jobs](), "Job": reflect.TypeFor[statuspkg.Job](), "Table": reflect.TypeFor[statuspkg.Table](),
 		"Undone": reflect.TypeFor[FailuresAnswer](), "UndoneMessage": reflect.TypeFor[statuspkg.RecentFailure](), "SentRequest": reflect.TypeFor[statuspkg.InFlightRequest](), "Notice": reflect.TypeFor[statuspkg.Notice](),

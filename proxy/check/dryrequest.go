@@ -72,6 +72,7 @@ func newDryRequest(queue *config.Queue, body []byte) *forward.Request {
 		Body:           body,
 		Message:        &id.Envelope{Body: body},
 		Diagnose:       true,
+		KeepAnswer:     queue.ReplyTo.Enabled(), // an error is a valid reply
 		MessageID:      messageID,
 		IdempotencyKey: key,
 		RecordKey:      id.Key(queue.Dedup.Prefix, queue.Dedup.Consumer, id.ID{Value: key}),
@@ -90,7 +91,7 @@ func sendDryRequest(
 
 	verdict = withLoginRemedy(verdict, &queue.Forward, result)
 
-	// FORWARD_DONE_TEXT tells more than the looks of the answer, which may well be a web page.
+	// FORWARD_DONE_TEXT tells more than the looks of the answer.
 	isConfirmed := queue.Forward.DoneText != "" && !xmlFault.Match(result.Excerpt)
 	if isConfirmed && result.Outcome == forward.Done && verdict.Level == levelWarn {
 		verdict = subject.ok("the dry request was answered %d: a message would succeed", result.Status)
@@ -178,13 +179,17 @@ func describeBody(contentType, body string, redact func(string) string) string {
 	return answer.OneLine(fmt.Sprintf("%.80s: %.200s", contentType, line))
 }
 
-// These patterns match responses that probably do not come from a handler that has done its work.
+// These patterns match responses that probably do not come from a handler that has done its work. They are looser than
+// the rule behind forward.FalseSuccess, because a warning harms no message.
 var (
 	errorText = regexp.MustCompile(`Fatal error|Parse error|Uncaught |Traceback \(most recent call last\)|Stack trace|` +
 		`[Uu]nhandled exception|Internal Server Error|Whitelabel Error Page`)
-	sourceCode = regexp.MustCompile(`<\?php|^#!/`)
-	webPage    = regexp.MustCompile(`(?i)<!doctype html|<html|type=.?password`)
+	sourceCode    = regexp.MustCompile(`<\?php|^#!/`)
+	passwordField = regexp.MustCompile(`(?i)type=.?password`)
 )
+
+// webPage matches a response whose text says more than its markup.
+var webPage = regexp.MustCompile(`(?i)<!doctype html|<html|type=.?password`)
 
 var byteOrderMark = []byte("\ufeff")
 
@@ -204,8 +209,8 @@ func judgeSuccess(subject findingSubject, message string, body []byte) finding {
 	case len(errorPhrase) > 0:
 		return subject.warn(message+", but the response looks like an error page",
 			"unless the service can answer 500 for errors, set FORWARD_FAIL_TEXT to: "+string(errorPhrase))
-	case webPage.Match(body):
-		return subject.warn(message+", but the response is a web page",
+	case passwordField.Match(body):
+		return subject.warn(message+", but the response asks for a password",
 			"if the service did the work, set "+hint.AnyDoneText+". "+
 				"Otherwise check that FORWARD_URL names no login or default page, and whether FORWARD_BODY must make a form")
 	case bytes.HasPrefix(body, byteOrderMark):
@@ -227,6 +232,8 @@ func dryRemedy(target string, result forward.Result, generalAdvice string) strin
 	failedItself := result.Status >= http.StatusInternalServerError && !mayBeSlow
 
 	switch {
+	case result.FalseSuccess() != nil:
+		return "look in the service whether the work was done. " + result.FalseSuccess().Remedy
 	case result.IsUnlisted2xx() && bytes.HasPrefix(result.Excerpt, byteOrderMark):
 		return byteOrderMarkRemedy
 	case result.IsUnlisted2xx():
@@ -278,6 +285,9 @@ func judgeDryRequest(subject findingSubject, target string, result forward.Resul
 	summary := fmt.Sprintf("the dry request was answered %d", result.Status)
 	if result.Status == 0 {
 		summary = "the dry request got no answer: " + answer.ErrText(result.Err)
+	}
+	if falseSuccess := result.FalseSuccess(); falseSuccess != nil {
+		summary += ", but " + falseSuccess.Problem
 	}
 
 	switch result.Outcome {

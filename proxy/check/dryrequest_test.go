@@ -141,7 +141,7 @@ func TestTheDryRequestLeadsToWorkingSettings(t *testing.T) {
 		"a login's redirect": {tracker{location: "/login?token=s3cret"}, form, levelFail, "(Location: /login)"},
 		"a refusal's text":   {refusal, sound, levelFail, "No summary"},
 		"a refusal's status": {refusal, sound, levelFail, "FORWARD_STATUS_REJECT=200,"},
-		"any page":           {thanks, "", levelWarn, "set FORWARD_DONE_TEXT"},
+		"any page":           {thanks, "", levelFail, "set FORWARD_DONE_TEXT"},
 		"the right page":     {thanks, searches + "FORWARD_DONE_TEXT=Thanks", levelOK, "would succeed"},
 		"a prompt error":     {tracker{}, form, levelInfo, "a prompt 500-501,505-599 is retried"},
 		"a chosen retry":     {tracker{}, form + "FORWARD_ON_UNKNOWN=retry", levelOK, "would succeed"},

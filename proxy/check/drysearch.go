@@ -154,6 +154,8 @@ func (d drySearch) uncountedRemedy(result forward.Result) string {
 	setup := hint.Setup{Target: d.client.Target()}
 
 	switch {
+	case result.FalseSuccess() != nil:
+		return "make its answer count. " + result.FalseSuccess().Remedy
 	case errors.Is(result.Err, forward.ErrNoDoneText):
 		return "set " + setup.DoneText(result)
 	case errors.Is(result.Err, forward.ErrFailText):

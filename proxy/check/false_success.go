@@ -16,12 +16,12 @@ func countsAsSuccess(client *forward.Client, cfg *forward.Config, status int) bo
 	return client.OutcomeOf(status) == forward.Done && !cfg.Batches() && !needsText
 }
 
-const require204FromHandler = "any 200 counts as success, even a login or error page: " +
+const require204FromHandler = "a 200 counts as success unless it looks like an error, which an error in plain text does not: " +
 	"set FORWARD_STATUS_DONE to the service's status for success, and FORWARD_DONE_TEXT if that is 200. " +
 	"That text must be printed after the work is saved and within the first 64 KiB. " +
 	"Or let the handler answer 204 after its commit, and then set FORWARD_STATUS_DONE=204"
 
-const require201FromHandler = "any 200 counts as success and becomes the reply, even a login or error page: " +
+const require201FromHandler = "a 200 counts as success and becomes the reply, even with an error in JSON or plain text: " +
 	"let the handler answer 201 with a reply and 204 without, and then set FORWARD_STATUS_DONE=201,204"
 
 const require204FromHealthPath = "a login or maintenance page would cause dead letters. " +
@@ -30,8 +30,8 @@ const require204FromHealthPath = "a login or maintenance page would cause dead l
 const requireHealthPath = "a login or maintenance page would cause dead letters. " +
 	"To hold the queue instead, set FORWARD_HEALTH_PATH to a page that needs the login"
 
-// suggest204 recommends requiring the status 204, because a login or error page can answer 200 in the service's place.
-// The advice is for the handler while a 200 acknowledges a message, and otherwise for the health path.
+// suggest204 recommends requiring the status 204, because an error that no rule recognises can answer 200 in the service's
+// place. The advice is for the handler while a 200 acknowledges a message, and otherwise for the health path.
 func suggest204(subject findingSubject, client *forward.Client, queue *config.Queue) []finding {
 	cfg := &queue.Forward
 	if countsAsSuccess(client, cfg, http.StatusOK) {

@@ -119,3 +119,33 @@ func TestAPageInTheServicesPlaceIsNamedAsACause(t *testing.T) {
 	batch := checkAnswering(t, 200, page, inBatches, Options{dryRequest: true})
 	must.Contain(t, batch.String(), "If a login or maintenance page answers")
 }
+
+func TestADryRequestThatLooksLikeAnErrorSaysWhatToSet(t *testing.T) {
+	const (
+		page   = "<!DOCTYPE html><title>Thank you</title>"
+		echo   = `{"id":7,"success":false}`
+		source = `<?php $password = "hunter2"; echo "Thank you";`
+	)
+
+	for name, c := range map[string]struct {
+		status         int
+		body, settings string
+		says           []string
+	}{
+		"a page":              {200, page, "", []string{"but the answer is a web page", "If the service did the work, set FORWARD_DONE_TEXT"}},
+		"a page with a text":  {200, page, "FORWARD_DONE_TEXT=Thank", []string{"a message would succeed ("}},
+		"a page with 201":     {201, page, "", []string{"a message would succeed ("}},
+		"a page of long work": {200, page, "FORWARD_WORK_MAX=1h SIDECAR_ADDR=127.0.0.1:8087", []string{"did the work, let it answer 204"}},
+		"an echo":             {200, echo, "", []string{"would be unknown", "set FORWARD_STATUS_DONE=200-299"}},
+		"a listed echo":       {200, echo, "FORWARD_STATUS_DONE=200-299", []string{"a message would succeed ("}},
+		"a reply":             {200, echo, "REPLY_TO=amq.*", []string{"a message would succeed ("}},
+		"source code":         {200, source, "FORWARD_DONE_TEXT=Thank", []string{"is PHP source code", "run the script"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			report := checkAnswering(t, c.status, c.body, c.settings, Options{dryRequest: true}).String()
+
+			must.Contain(t, report, c.says...)
+			must.Omit(t, report, "hunter2")
+		})
+	}
+}

@@ -149,19 +149,18 @@ func (s *Slot) Contradicts(answer forward.Outcome) (reported Word, contradicts b
 	return reported, contradicts
 }
 
-// Answered records the outcome of the slot's request. The job keeps the slot if the service accepted it, or if the
+// Answered records the result of the slot's request. The job keeps the slot if the service accepted it, or if the
 // answer was lost and may have been "accepted". Otherwise the slot is freed.
 //
 // Answered does nothing if a report has ended the job before the answer.
-func (s *Slot) Answered(answer forward.Outcome) {
+func (s *Slot) Answered(answer forward.Result) {
 	s.tracker.update(s.attempt, func(job *trackedJob) {
-		mayBeRunning := answer == forward.Accepted || answer == forward.Unknown
-		if !mayBeRunning {
+		if !answer.MayRunJob() {
 			s.tracker.removeLocked(s.attempt)
 			return
 		}
 
-		job.unanswered = answer == forward.Unknown
+		job.unanswered = answer.Outcome == forward.Unknown
 		s.tracker.markRunningLocked(s.attempt, job)
 	})
 }

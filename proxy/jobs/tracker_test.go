@@ -40,7 +40,7 @@ func startJob(t *testing.T, tr *Tracker, answer forward.Outcome) dedup.Attempt {
 	}
 	slot := tr.TryReserve()
 	slot.Begin("a", claim)
-	slot.Answered(answer)
+	slot.Answered(forward.Result{Outcome: answer})
 	slot.Release()
 	return claim.Lease.Attempt()
 }

@@ -68,7 +68,6 @@ func conditionCases() map[string]conditionCase {
 		retention := policy.Retention{TTL: new(5 * time.Minute), Kept: policy.Yes, KeptIn: []string{"expired"}}
 		return func(s snapshot) { s.Drops.Latest = &drops.Finding{Expired: true, Until: *ago(d), Retention: retention} }
 	}
-	const webPage = "a web page counted as success"
 
 	return map[string]conditionCase{
 		"all well":               {func(snapshot) {}, "", consumed, nil},
@@ -341,12 +340,12 @@ func conditionCases() map[string]conditionCase {
 			[]string{"limits the queue", "550 ms", "PREFETCH"},
 		},
 
-		"suspicious": {
+		"a false success": {
 			func(s snapshot) {
-				s.Suspicious = []forward.Suspicion{{Kind: "web-page", What: webPage, Remedy: "set 204", Count: 3}}
+				s.Unlisted = &status.Unlisted{Status: 200, Problem: "the answer is a web page", Remedy: "Set FORWARD_DONE_TEXT"}
 			},
-			"suspicious-answers", consumed,
-			[]string{"page counted", "Set 204", "web-page: 3", "--done"},
+			"unlisted-2xx", consumed,
+			[]string{"does not count: the answer is a web page", "Set FORWARD_DONE_TEXT"},
 		},
 
 		"shared ID": {

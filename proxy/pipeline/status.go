@@ -87,7 +87,6 @@ func (q *Queue) Status() status.Queue {
 	s.Retrying, s.Unclaimable = q.source.Telemetry.Failures.Due(time.Now())
 	s.SlowStore = q.deliverer.Records.SlowStore.Status()
 	s.SetupWarnings = q.warnings.List()
-	s.Suspicious = q.client.Suspicions()
 
 	for _, f := range *q.features {
 		f.AddStatus(&s)

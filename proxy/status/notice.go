@@ -127,7 +127,6 @@ var conditions = slices.Concat(holds, []Condition{
 	{"other-broker", SeverityWarning, otherBroker, "4-options/moving.md#replicas-on-two-brokers"},
 	{"other-id", SeverityWarning, otherID, "2-adopt/conflicts.md#changing-the-id"},
 	{"store-loss", SeverityWarning, storeLostRecords, "runbooks/RabbitonceStoreLostRecords.md"},
-	{"suspicious-answers", SeverityWarning, suspiciousAnswers, "3-run/monitoring.md#suspicious-answers"},
 	{"unrecorded", SeverityWarning, unrecordedResults, "runbooks/RabbitonceUnrecorded.md"},
 	{"unclaimable", SeverityWarning, unclaimableMessages, "runbooks/RabbitonceUnclaimable.md"},
 	{"set-aside", SeverityWarning, setAsideMessages, "5-reference/sizing.md#large-messages"},

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"rabbitonce/dedup/advice"
-	"rabbitonce/forward"
 	"rabbitonce/proxy/internal/request/backlog"
 	"rabbitonce/proxy/internal/request/drops"
 	"rabbitonce/proxy/internal/request/duplicaterun"
@@ -121,8 +120,6 @@ type Queue struct {
 	Brake              *Brake         `json:"brake,omitempty"`       // nil while the brake is off
 	Advice             *advice.Advice `json:"advice,omitempty"`      // which DEDUP_ID_FROM fits; only with DEDUP_MODE=observe
 	Hint               string         `json:"hint,omitempty"`        // a setting that the service's responses suggest
-
-	Suspicious []forward.Suspicion `json:"suspicious_answers,omitempty"` // within the last hour
 }
 
 // Dependency is the state of something a queue needs: store, service, consumer or publisher.

@@ -12,8 +12,8 @@ import (
 // WhyStranger is the Why of a service whose health path gets a 2xx that FORWARD_HEALTH_STATUS does not list.
 const WhyStranger = "stranger"
 
-// Unlisted describes the latest 2xx that FORWARD_STATUS_DONE does not list, or answer that lacks FORWARD_DONE_TEXT,
-// unless an outage explains it.
+// Unlisted describes the latest 2xx that FORWARD_STATUS_DONE does not list, or success that lacks FORWARD_DONE_TEXT or
+// looks like an error, unless an outage explains it.
 type Unlisted struct {
 	Status      int       `json:"status"`
 	ContentType string    `json:"content_type,omitempty"`
@@ -22,6 +22,10 @@ type Unlisted struct {
 	Last        time.Time `json:"last"`
 
 	LacksText bool `json:"lacks_text,omitempty"` // the status is listed, but FORWARD_DONE_TEXT is missing
+
+	// These are set if the answer looks like an error: see forward.FalseSuccess.
+	Problem string `json:"problem,omitempty"`
+	Remedy  string `json:"remedy,omitempty"`
 }
 
 const otherServerRemedy = "Look for a login page, a maintenance page or a fallback route. " +
@@ -59,21 +63,25 @@ func unlistedAnswers(s *Snapshot) *Notice {
 		answered += " (" + unlisted.ContentType + ")"
 	}
 
-	what := fmt.Sprintf("your handler answered %d, but only %s counts", unlisted.Status, unlisted.Done)
-	remedy := hint.Unlisted(unlisted.Status) + ". " + otherPageRemedy
-	if unlisted.LacksText {
-		what = fmt.Sprintf("your service answered %d without FORWARD_DONE_TEXT", unlisted.Status)
-		remedy = hint.NoDoneText + "."
+	notice := &Notice{
+		Meanwhile: "These outcomes are unknown. By default, each message becomes a dead letter, even if its work was done.",
+		Said:      answered + "; last at " + Clock(unlisted.Last) + s.quote2xx(),
+		Since:     unlisted.Since,
 	}
 
-	return &Notice{
-		What: what,
-		Meanwhile: "These outcomes are unknown. " +
-			"By default, each message is sent again and finally dead-lettered, even if its work was done.",
-		Remedy: remedy,
-		Said:   answered + "; last at " + Clock(unlisted.Last) + s.quote2xx(),
-		Since:  unlisted.Since,
+	switch {
+	case unlisted.Problem != "":
+		notice.What = "a success does not count: " + unlisted.Problem
+		notice.Remedy = unlisted.Remedy + "."
+		notice.Page = "5-reference/http.md#answers-that-look-like-errors"
+	case unlisted.LacksText:
+		notice.What = fmt.Sprintf("your service answered %d without FORWARD_DONE_TEXT", unlisted.Status)
+		notice.Remedy = hint.NoDoneText + "."
+	default:
+		notice.What = fmt.Sprintf("your handler answered %d, but only %s counts", unlisted.Status, unlisted.Done)
+		notice.Remedy = hint.Unlisted(unlisted.Status) + ". " + otherPageRemedy
 	}
+	return notice
 }
 
 // quote2xx returns a suffix for Notice.Said that quotes the latest 2xx response that did not count as a success, or "".

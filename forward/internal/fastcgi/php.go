@@ -28,9 +28,25 @@ const (
 
 // DisplaysFatal reports whether a body has PHP's report of a fatal error.
 func DisplaysFatal(body []byte) bool {
-	scanner := fatalScanner{limit: maxMarkerLength, markers: displayedFatals}
-	_, _ = scanner.Write(body)
-	return scanner.reportComplete
+	finder := NewFatalFinder(maxMarkerLength)
+	_, _ = finder.Write(body) //nolint:errcheck // it never fails
+	return finder.Report() != nil
+}
+
+// FatalFinder is a writer that searches a body of any length for PHP's report of a fatal error. It never fails.
+type FatalFinder struct{ fatalScanner }
+
+// NewFatalFinder returns a FatalFinder that keeps at most limit bytes of a report.
+func NewFatalFinder(limit int) *FatalFinder {
+	return &FatalFinder{fatalScanner{limit: limit, markers: displayedFatals}}
+}
+
+// Report returns the body from the start of the report on, or nil if there is no complete report.
+func (f *FatalFinder) Report() []byte {
+	if !f.reportComplete {
+		return nil
+	}
+	return f.fatal
 }
 
 // fatalScanner is a writer that keeps the start of a stream of any length, and searches all of it for PHP's report of a

@@ -14,7 +14,7 @@
 //
 // These are not on a board:
 //
-//   - What affects messages now, such as an outage or suspicious answers, is a notice (status/notice.go).
+//   - What affects messages now, such as an outage or a backlog, is a notice (status/notice.go).
 //   - How the broker can delete messages is the policy's verdict. It appears in the log, the metric queue_danger, the
 //     queue's "warnings" in /status, its own section of the page, and `check`. A wait or dead-letter queue that has
 //     disappeared is shown alike, but has no metric.

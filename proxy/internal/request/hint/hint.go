@@ -77,6 +77,10 @@ func (s Setup) forErrorOrStatus(result forward.Result) string {
 		return hint
 	}
 
+	if falseSuccess := result.FalseSuccess(); falseSuccess != nil {
+		return falseSuccess.Error()
+	}
+
 	if hint := WithLogin(result); s.HasLogin && hint != "" {
 		return hint
 	}

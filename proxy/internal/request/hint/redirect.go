@@ -26,7 +26,7 @@ func (s Setup) forRedirect(result forward.Result) string {
 		return facts + "add X-Forwarded-Proto: https to FORWARD_HEADERS"
 	case loginPath.MatchString(wanted.Path):
 		return facts + "put credentials into FORWARD_HEADERS. " +
-			"Never make a login page the FORWARD_URL: it answers 200, and messages would be lost"
+			"Never make a login page the FORWARD_URL: it answers 200 without doing the work"
 	}
 
 	if result.Status == http.StatusFound || result.Status == http.StatusSeeOther {
@@ -35,7 +35,7 @@ func (s Setup) forRedirect(result forward.Result) string {
 			" (name that status in no other list, and retry no dead letter whose work is done). Otherwise "
 	}
 	return facts + "FORWARD_HEADERS may need Accept: application/json (after a failed validation), credentials, " +
-		"or X-Forwarded-Proto: https. Use the final URL only if it is the handler itself, or messages would be lost"
+		"or X-Forwarded-Proto: https. Use the final URL only if it is the handler itself, because another page may answer 200 without doing the work"
 }
 
 func parseOrEmpty(address string) *url.URL {

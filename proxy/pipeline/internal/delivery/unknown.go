@@ -6,18 +6,19 @@ import (
 )
 
 // A request has no complete answer if it exceeds FORWARD_TIMEOUT, loses its connection or its lease, gets a 502 or 504,
-// or is cut off at shutdown. The service may have done the work, so the outcome is unknown, not failed. It is logged as
-// a warning, recorded, and counted as an attempt and towards the brake. Then FORWARD_ON_UNKNOWN applies:
+// or is cut off at shutdown. The service may have done the work, so the outcome is unknown, not failed. So is that of a
+// late error, and of a success that looks like an error (forward.FalseSuccess). It is logged as a warning, recorded, and
+// counted as an attempt and towards the brake. Then FORWARD_ON_UNKNOWN applies:
 //
 //   - deadletter, the default: dead-letter at once. The record is kept, so no duplicate is POSTed either.
 //   - retry: POST again with Delivery-Outcome-Unknown: true. Past FORWARD_UNKNOWN_MAX, RETRY_MAX_ATTEMPTS or
-//     RETRY_MAX_AGE the message is dead-lettered instead.
+//     RETRY_MAX_AGE the message is dead-lettered instead, and so it is after a false success (wouldAnswerAlike).
 //   - lookup, table: the next attempt asks the Resolver first (lookup.run). A message without a claim is dead-lettered.
 //
 // The next attempt starts after a step of RETRY_BACKOFF, and never before the deadline of the earlier request
 // (retry/delay.go), or later if that was slow (slowrequest.go). After a crash the next claim finds the expired lease, and
 // decideGranted applies the same policy.
-// With long work every unknown outcome is handled like a crash, after FORWARD_SILENCE.
+// With long work, an unknown outcome after which a job may run is handled like a crash, after FORWARD_SILENCE.
 
 // decideUnknown decides whether a request with an unknown outcome is followed by another attempt or by a dead letter.
 // The record already counts this attempt, but not its outcome.
@@ -44,4 +45,10 @@ func decideUnknown(record dedup.Record, tooOld bool, r rules) Decision {
 	}
 
 	return retryAfter(dedup.WaitUnknown, r.retry.Backoff.Step(countedAttempts(record)))
+}
+
+// wouldAnswerAlike reports whether the policy retry would only fetch the same false success again. That is not so if
+// the health path fails, because the resend then waits until the page in the service's place is gone.
+func (r rules) wouldAnswerAlike(result forward.Result) bool {
+	return r.onUnknown == forward.UnknownRetry && result.FalseSuccess() != nil && r.cause != CauseOtherPage
 }

@@ -104,8 +104,7 @@ func (w *jobWork) start() message.Next {
 
 	// After an unknown outcome, the service may have accepted the job, so the message waits for reports too. But an
 	// answer that points to an outage (IsExempt) is retried like that of a plain request.
-	jobMayRun := result.Outcome == forward.Accepted || result.Outcome == forward.Unknown
-	if !jobMayRun || a.Sender.IsExempt() {
+	if !result.MayRunJob() || a.Sender.IsExempt() {
 		return a.Recorder.RecordAnswer(result)
 	}
 
@@ -125,7 +124,7 @@ func (w *jobWork) post(abortCtx context.Context, m *message.Message, request *fo
 
 	w.jobSlot.Begin(m.ID.Value, w.attempt.Claim)
 	result := h.Service.Post(abortCtx, m, request)
-	w.jobSlot.Answered(result.Outcome)
+	w.jobSlot.Answered(result)
 
 	reported, contradicts := w.jobSlot.Contradicts(result.Outcome)
 	if contradicts {

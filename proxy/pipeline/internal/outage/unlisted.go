@@ -16,10 +16,16 @@ import (
 const unlistedShownFor = 15 * time.Minute
 
 // confirmsNothing reports whether an answer is a 2xx whose status FORWARD_STATUS_DONE lacks, or that lacks a batch's
-// list of outcomes, or a success that lacks FORWARD_DONE_TEXT. Login and maintenance pages answer like that.
+// list of outcomes, or a success that lacks FORWARD_DONE_TEXT or looks like an error. Login and maintenance pages answer
+// like that.
 func confirmsNothing(result forward.Result) bool {
 	lacksList := result.Status/100 == 2 && errors.Is(result.Err, batchcodec.ErrNotListed)
-	return result.IsUnlisted2xx() || lacksList || errors.Is(result.Err, forward.ErrNoDoneText)
+	return result.IsUnlisted2xx() || lacksList || lacksProof(result)
+}
+
+// lacksProof reports whether the status of an answer means success, but the rest of it does not.
+func lacksProof(result forward.Result) bool {
+	return errors.Is(result.Err, forward.ErrNoDoneText) || result.FalseSuccess() != nil
 }
 
 // explainUnlisted returns the cause of a 2xx that confirms nothing. If the health path fails, something other than the
@@ -36,7 +42,7 @@ func (w *Watch) explainUnlisted(ctx context.Context, result forward.Result) deli
 	}
 
 	lacksStatus := len(w.cfg.StatusDone) > 0 && !w.cfg.Batches() // a batch without a list gets other advice
-	if lacksStatus || errors.Is(result.Err, forward.ErrNoDoneText) {
+	if lacksStatus || lacksProof(result) {
 		w.noteUnlisted(result)
 	}
 	return delivery.CauseRequest
@@ -52,6 +58,10 @@ func (w *Watch) noteUnlisted(result forward.Result) {
 		Since:       now,
 		Last:        now,
 		LacksText:   errors.Is(result.Err, forward.ErrNoDoneText),
+	}
+	if falseSuccess := result.FalseSuccess(); falseSuccess != nil {
+		latest.Problem = falseSuccess.Problem
+		latest.Remedy = falseSuccess.Remedy
 	}
 
 	w.mu.Lock()

@@ -3,6 +3,7 @@
 package phpfpm
 
 import (
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -55,24 +56,31 @@ func TestStderrOfASuccessIsLogged(t *testing.T) {
 	})
 }
 
-func TestSuspiciousSuccessesOfPHPAreLogged(t *testing.T) {
+func TestAFalseSuccessOfPHPIsUnknown(t *testing.T) {
+	const earlyOutput = "came before its headers"
+
 	overBoth(t, "", func(p *pool) {
 		p.write("index.php", "<!DOCTYPE html><title>Shop</title>")
 		p.write("job.php", "\n<?php header('Delivery-Action: accepted');")
 		p.write("silent.php", "\n<?php @header('Delivery-Action: accepted');")
 
-		for path, kind := range map[string]string{
-			"/index.php":                      "web-page",
-			"/job.php":                        "early-output",
-			"/silent.php":                     "early-output",
-			doing("say=x,header=Status: 500"): "early-output",
-			doing(unlogged + "say=x,header=Status: 500"):           "early-output",
-			doing("header=Delivery-Action: done,output=100,throw"): "fatal-error",
+		for path, problem := range map[string]string{
+			"/index.php":                      "a web page",
+			"/job.php":                        earlyOutput,
+			"/silent.php":                     earlyOutput,
+			doing("say=x,header=Status: 500"): earlyOutput,
+			doing(unlogged + "say=x,header=Status: 500"):           earlyOutput,
+			doing("header=Delivery-Action: done,output=100,throw"): "a fatal error",
 		} {
-			must.Contain(p, p.logOfSuccesses(path), "level=WARN", "kind="+kind, "ids=[a]", `ids="[b c]"`)
+			request := message("a")
+			request.ReportURL = "http://127.0.0.1:1/jobs/report-secret"
+			result := p.client(path).Post(p.Ctx, request)
+
+			must.Equal(p, "the outcome of "+path, forward.Unknown, result.Outcome)
+			must.Contain(p, fmt.Sprint(result.Err), problem)
 		}
 
-		for _, path := range []string{doing(""), doing("say=OK"), "/index.php/orders"} {
+		for _, path := range []string{doing(""), doing("say=OK")} {
 			must.Equal(p, "log of "+path, "", p.logOfSuccesses(path))
 		}
 	})

@@ -2,7 +2,6 @@ package scripted
 
 import (
 	"fmt"
-	"net/http"
 	"testing"
 	"time"
 
@@ -81,31 +80,6 @@ func TestOtherNamesOfUTF8AreSentAsUTF8(t *testing.T) {
 			deliver(w, amqp.Publishing{MessageId: fmt.Sprint("m", i), ContentType: c[0], ContentEncoding: c[1], Body: []byte("{}")})
 			w.Want("Content-Type for "+c[0], w.Requests()[i].Header.Get("Content-Type"), c[2])
 		}
-	})
-}
-
-func TestADaprStatusInASuccessIsPointedOut(t *testing.T) {
-	const warning = suspiciousAnswers
-	t.Run("by default", func(t *testing.T) {
-		runUnbraked(t, nil, func(w *world.World, r *world.Replica) {
-			w.Script("fine", world.Reply{Body: `{"status":"SUCCESS","note":"RETRY"}`})
-			w.Script("meant", world.Reply{Body: `{"status":"DROP"}`, Header: http.Header{"Delivery-Action": {"done"}}})
-			deliver(w, world.Message("fine"), world.Message("meant"))
-			w.WantLogged(0, warning)
-			w.Handle(world.Always(world.Reply{Body: `{"status": "RETRY"}`}))
-			deliver(w, world.Message("a"), world.Message("b"))
-			w.WantLogged(1, warning, "level=WARN")
-			w.WantText("the hint", fmt.Sprint(w.Logged(warning)), "FORWARD_FAIL_TEXT=RETRY")
-			r.WantAdmin("GET /queues/orders/messages", http.StatusOK, "dapr-status: 2")
-		})
-	})
-	t.Run("after the remedy", func(t *testing.T) {
-		runUnbraked(t, []string{"FORWARD_FAIL_TEXT=RETRY"}, func(w *world.World, _ *world.Replica) {
-			w.Script("a", world.Reply{Body: `{"status": "RETRY"}`}, world.Reply{Body: `{"status": "SUCCESS"}`})
-			deliver(w, world.Message("a"))
-			w.WantRequests("a #1 200", "a #2 200")
-			w.WantLogged(0, warning)
-		})
 	})
 }
 

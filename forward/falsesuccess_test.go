@@ -1,0 +1,210 @@
+package forward
+
+import (
+	"bytes"
+	"compress/gzip"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+
+	"rabbitonce/forward/internal/falsesuccess"
+)
+
+const (
+	closedPage  = "<!DOCTYPE html><html><title>Closed until noon</title></html>"
+	fatalReport = "\nFatal error: Out of memory in /app/book.php on line 8\n"
+	phpSource   = `<?php $db = connect("hunter2"); echo $db ? "Booked" : "Sorry";`
+)
+
+// answerForms are the ways in which one answer can arrive. Each takes another path through the client.
+var answerForms = []string{"in one piece", "in chunks", "compressed", "over FastCGI"}
+
+// postInEveryForm posts to a service with one answer, and calls check with each form's result. The request is the
+// client's second, because the first never takes the fast path.
+func postInEveryForm(t *testing.T, body string, request Request, change func(*Config), check func(*testing.T, Result)) {
+	for _, form := range answerForms {
+		t.Run(form, func(t *testing.T) {
+			handler := answerIn(t, form, body)
+
+			var url string
+			if form == "over FastCGI" {
+				url = newFastCGIServer(t, handler)
+			} else {
+				url = newHTTPServer(t, handler).URL
+			}
+
+			client := newTestClient(t, url, change)
+			client.Post(t.Context(), &request)
+			check(t, client.Post(t.Context(), &request))
+		})
+	}
+}
+
+func answerIn(t *testing.T, form, body string) http.HandlerFunc {
+	sent := []byte(body)
+	if form == "compressed" {
+		var packed bytes.Buffer
+		packer := gzip.NewWriter(&packed)
+		_, err := io.WriteString(packer, body)
+		must(t, err)
+		must(t, packer.Close())
+		sent = packed.Bytes()
+	}
+
+	return func(w http.ResponseWriter, _ *http.Request) {
+		switch form {
+		case "in one piece":
+			w.Header().Set("Content-Length", strconv.Itoa(len(sent)))
+		case "in chunks":
+			w.Header().Set("Transfer-Encoding", "chunked")
+		case "compressed":
+			w.Header().Set("Content-Encoding", "gzip")
+		}
+		_, _ = w.Write(sent) //nolint:errcheck // the client's result shows a failure
+	}
+}
+
+func unchanged(*Config) {}
+
+func listingDone(status int) func(*Config) {
+	return func(c *Config) { c.StatusDone = Statuses{{status, status}} }
+}
+
+func TestASuccessThatLooksLikeAnErrorIsUnknown(t *testing.T) {
+	const errorBody = `{"error":"out of stock"}`
+	withDoneText := func(c *Config) { c.DoneText = "noon" }
+	withFailText := func(c *Config) { c.FailText = "Fatal error" }
+
+	for name, c := range map[string]struct {
+		body    string
+		request Request
+		change  func(*Config)
+		want    Outcome
+		shows   string // in the response of an outcome other than Done
+	}{
+		"a page":                 {closedPage, Request{}, unchanged, Unknown, "Closed until noon"},
+		"a page, 200 listed":     {closedPage, Request{}, listingDone(200), Unknown, "Closed until noon"},
+		"a page as a reply":      {closedPage, Request{KeepAnswer: true}, unchanged, Unknown, "Closed until noon"},
+		"a page with the text":   {closedPage, Request{}, withDoneText, Done, ""},
+		"a page for a batch":     {closedPage, Request{Batch: 2}, unchanged, Done, ""}, // its caller finds no list
+		"an error":               {errorBody, Request{}, unchanged, Unknown, "out of stock"},
+		"an error, 200 listed":   {errorBody, Request{}, listingDone(200), Done, ""},
+		"an error as a reply":    {errorBody, Request{KeepAnswer: true}, unchanged, Done, ""},
+		"a fatal error":          {"noon" + fatalReport, Request{}, withDoneText, Unknown, "Out of memory"},
+		"a success with a false": {`{"id":7,"paid":false}`, Request{}, unchanged, Done, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			postInEveryForm(t, c.body, c.request, c.change, func(t *testing.T, result Result) {
+				checkOutcome(t, result, c.want)
+				wantEqual(t, "a reply is kept", c.want == Done && c.request.KeepAnswer, result.Answer != nil)
+				wantEqual(t, "the response shows "+c.shows, true, bytes.Contains(result.Response(), []byte(c.shows)))
+			})
+		})
+	}
+
+	t.Run("FORWARD_FAIL_TEXT comes first", func(t *testing.T) {
+		client := newTestClient(t, newHTTPServer(t, answerIn(t, "in one piece", fatalReport)).URL, withFailText)
+		checkOutcome(t, client.Post(t.Context(), &Request{}), Fail)
+	})
+}
+
+func TestAFatalErrorIsFoundAtTheEndOfALongAnswer(t *testing.T) {
+	progress := strings.Repeat("booking\n", maxAnswerBody/4)
+	quote := fmt.Sprintf(`[%q,"<b>Fatal error</b>:  x in y on line 3"]`, progress)
+
+	for _, form := range []string{"in one piece", "in chunks"} {
+		post := func(body string) Result {
+			return newTestClient(t, newHTTPServer(t, answerIn(t, form, body)).URL).Post(t.Context(), &Request{})
+		}
+
+		checkOutcome(t, post(progress), Done)
+		checkOutcome(t, post(quote), Done)
+
+		result := post(progress + fatalReport)
+		checkOutcome(t, result, Unknown)
+		wantEqual(t, "the response", fatalReport, string(result.Response()))
+	}
+}
+
+func TestDeliveryActionCannotHideAnError(t *testing.T) {
+	for _, c := range []struct {
+		status int
+		action string
+		want   Outcome
+	}{
+		{204, "retry", Unknown},
+		{500, "done", Unknown},
+		{500, "retry", Fail},
+		{409, "done", Done},
+	} {
+		server := newHTTPServer(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set(actionHeader, c.action)
+			w.WriteHeader(c.status)
+		})
+		checkOutcome(t, newTestClient(t, server.URL, listingDone(204)).Post(t.Context(), &Request{}), c.want)
+	}
+}
+
+func TestSourceCodeIsNeverShown(t *testing.T) {
+	for name, c := range map[string]struct {
+		body    string
+		request Request
+		change  func(*Config)
+		want    Outcome
+	}{
+		"by default":            {phpSource, Request{}, unchanged, Unknown},
+		"after markup":          {"<html><p>Shop</p>" + phpSource, Request{}, unchanged, Unknown},
+		"with the done text":    {phpSource, Request{}, func(c *Config) { c.DoneText = "Booked" }, Unknown},
+		"without the done text": {phpSource, Request{}, func(c *Config) { c.DoneText = "Paid" }, Unknown},
+		"with the fail text":    {phpSource, Request{}, func(c *Config) { c.FailText = "Sorry" }, Fail},
+		"if only 204 counts":    {phpSource, Request{}, listingDone(204), Unknown},
+		"for a batch":           {phpSource, Request{Batch: 2}, unchanged, Done},
+		"for a dry request":     {phpSource, Request{Diagnose: true}, unchanged, Unknown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			postInEveryForm(t, c.body, c.request, c.change, func(t *testing.T, result Result) {
+				checkOutcome(t, result, c.want)
+
+				shown := fmt.Sprint(string(result.Excerpt), result.PageText, result.Err)
+				wantEqual(t, "shows the password", false, strings.Contains(shown, "hunter2"))
+				wantEqual(t, "says what is left out", true, strings.Contains(shown, sourceCodeNote))
+			})
+		})
+	}
+}
+
+func TestSourceCodeThatBreaksOffIsNotShown(t *testing.T) {
+	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
+		if c.request() {
+			c.send("HTTP/1.1 200 OK\r\nContent-Length: 5000\r\n\r\n" + phpSource)
+		}
+	})
+
+	result := newTestClient(t, server.url()).Post(t.Context(), &Request{})
+	wantEqual(t, "the response", sourceCodeNote, string(result.Response()))
+}
+
+func TestAHealthCheckQuotesNoSourceCode(t *testing.T) {
+	server := newHTTPServer(t, answerIn(t, "in one piece", phpSource))
+	client := newTestClient(t, server.URL, func(c *Config) {
+		c.HealthPath = "/health.php"
+		c.HealthStatus = Statuses{{204, 204}}
+	})
+
+	wantEqual(t, "the health check fails", true, client.Probe(t.Context()) != nil)
+	wantEqual(t, "the quote", sourceCodeNote, client.Quotes().Health)
+}
+
+func TestEverySignHasARemedyThatFitsIntoADeadLetter(t *testing.T) {
+	const maxErrorHeader = 512
+
+	for sign := falsesuccess.SourceCode; sign <= falsesuccess.EmptyFromProxy; sign++ {
+		described := new(Config).describeSign(sign)
+		if described.Problem == "" || described.Remedy == "" || len(described.Error()) > maxErrorHeader {
+			t.Errorf("sign %d: %q", sign, described)
+		}
+	}
+}

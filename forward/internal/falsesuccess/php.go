@@ -1,0 +1,65 @@
+package falsesuccess
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+
+	"rabbitonce/forward/internal/fastcgi"
+)
+
+// BeforeSourceCode returns the part of a body that precedes any PHP source code, and reports whether there is some.
+// JSON has none, because it can only quote code.
+func BeforeSourceCode(body []byte) (before []byte, found bool) {
+	text := trim(body)
+
+	switch {
+	case startsWithPHPTag(text):
+		return nil, true
+	case StartsLikeJSON(text):
+		return body, false
+	}
+
+	before, _, found = bytes.Cut(body, []byte("<?php"))
+	return before, found
+}
+
+// startsWithPHPTag also knows the short tags, which PHP sends as text unless short_open_tag is on.
+func startsWithPHPTag(text []byte) bool {
+	return hasPrefixFold(text, "<?") && !hasPrefixFold(text, "<?xml")
+}
+
+// isSourceCode reports whether the web server has sent a script instead of running it. A script may begin with markup.
+// But a handler's own page may have a stray tag too, so a later tag counts only if the answer is a file.
+func (a *Answer) isSourceCode(text []byte) bool {
+	if startsWithPHPTag(text) {
+		return true
+	}
+
+	_, hasLaterTag := BeforeSourceCode(text)
+	return hasLaterTag && len(a.headerValue("Last-Modified")) > 0
+}
+
+// displaysFatalError needs the untrimmed body, because a report in plain text begins with a line break.
+func displaysFatalError(body []byte) bool {
+	return mayDisplayError(trim(body)) && fastcgi.DisplaysFatal(body)
+}
+
+// mayDisplayError reports whether the text may contain an error message that PHP printed. Valid JSON can only quote one.
+func mayDisplayError(text []byte) bool {
+	return bytes.Contains(text, []byte(" on line ")) && !json.Valid(text)
+}
+
+// hasEarlyOutput reports whether PHP may have sent its default status before the script could set another.
+func (a *Answer) hasEarlyOutput(text []byte) bool {
+	if a.Status != http.StatusOK {
+		return false
+	}
+
+	warning := []byte("headers already sent")
+	isDisplayed := mayDisplayError(text) && bytes.Contains(text, warning)
+	// A stray blank line or byte order mark may have sent the headers before the script could accept the job.
+	isBlankInsteadOfJob := a.JobOffered && len(a.Body) > 0 && len(text) == 0
+
+	return isDisplayed || isBlankInsteadOfJob || bytes.Contains(a.Stderr, warning)
+}
