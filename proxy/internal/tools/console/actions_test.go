@@ -72,13 +72,14 @@ func TestALongActionShowsProgressAndCanBeCancelled(t *testing.T) {
 }
 
 func TestAnUnknownOutcomeIsNotCorrectedButMarkedAsDone(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{"FORWARD_ON_UNKNOWN=deadletter"}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Drop: true})
 		w.Start("first")
 		w.Publish("a")
 		time.Sleep(5 * time.Minute)
 		v := visit(t, w)
-		page := v.open(v.open(ordersPage).link("a")).wants(200, "It cannot be corrected", "Record of")
+		groups := v.open(ordersPage).wants(200, "unexpected EOF", "If it is there, mark the message as done. If it is missing, retry it.")
+		page := v.open(groups.link("a")).wants(200, "It cannot be corrected", "Record of")
 		must.Omit(t, page.text, "<textarea")
 		v.open(page.link("Retry")).wants(200, "The outcome of 1 message is unknown")
 		v.settle(v.post("/act", "plan", v.open(page.link("Mark as done")).field("plan"))).wants(200, "Marked 1 dead letter as done")
