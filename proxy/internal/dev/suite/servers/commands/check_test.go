@@ -31,6 +31,7 @@ func TestCheckFindsAllWell(t *testing.T) {
 	}
 	output := d.WantCheck(nil, 0, [][]string{
 		{"ok", "configuration", "1 queue(s): " + d.Queue},
+		{"info", "shutdown", "at least 70s"},
 		{"ok", "broker " + fixture.Shared.Broker.Addr, "RabbitMQ ", "without TLS", "logged in as sidecar", "vhost /"},
 		{"ok", "publishing"},
 		{"ok", "queue " + d.Queue, kind + ", 1 message(s) ready, 0 consumer(s), durable"},
@@ -41,7 +42,7 @@ func TestCheckFindsAllWell(t *testing.T) {
 		{"ok", "store " + fixture.Shared.SecuredRedis.Addr, product, "master", "round trip"},
 		{"ok", "service of " + d.Queue, d.Service.Addr, "accepts connections"},
 	})
-	must.Omit(t, output, "FAIL", "permissions", "SHUTDOWN_GRACE")
+	must.Omit(t, output, "FAIL", "permissions", "is shorter than FORWARD_TIMEOUT")
 	d.WantNoQueue(d.Queue+".dead", d.Queue+".wait.30s")
 	wantNoRecords(d)
 	d.WantPosts(0)
