@@ -144,7 +144,7 @@ func caddyHazards() []hazard {
 			edits:          []edit{{"http://", "servers {\ntimeouts {\nread_body 3s\n}\n}\nhttp://"}},
 			event:          publishing("read-late", strings.Repeat("x", 12<<20)),
 			unsafeSettings: env{"FORWARD_STATUS_DONE": ""},
-			harm:           harm{Lost: 1},
+			harm:           harm{Dead: 1}, // Caddy's own 200 is recognised, and not resent
 		},
 	}
 }
