@@ -22,10 +22,11 @@ type Success struct {
 // the kinds leave a doubt, the message ends as a dead letter, because that can be undone, unlike a skip or a repeat.
 //
 // A second event with the first one's ID and body passes for its duplicate in these cases:
-//   - Both have the same routing key and type. The exchange is not compared, and neither are numbers in the key.
-//   - The ID is trusted to name one event, or the second has copied the headers of the first.
-//   - One of the two has no type, and one has no routing key of its own.
-//   - The second differs only by lacking a routing key or type that the first had.
+//   - Both have the same routing key and type. The exchange is compared only in place of an empty key, and numbers in the
+//     key are not compared.
+//   - The second has copied the headers of a retry or a dead letter of the first, and so gets its key.
+//   - They differ only in a part that the first lacked: its type, or its key, as after the default exchange.
+//   - The second lacks a part that the first had. The tag is one hash of both parts, so the other is not compared either.
 //   - The first was long work that reported its success. Its record holds no kind.
 //   - Their tags are equal by chance, once in 2,048 times.
 const (

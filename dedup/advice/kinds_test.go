@@ -8,38 +8,6 @@ import (
 	"rabbitonce/dedup/id"
 )
 
-func TestWhichIDsAreTrusted(t *testing.T) {
-	const u = publisherUUID
-	order := []byte(`{"orderId":5001}`)
-
-	for name, c := range map[string]struct {
-		from    string
-		message id.Envelope
-		trusted bool
-	}{
-		"a UUID":              {"message-id", id.Envelope{MessageID: u, Body: order}, true},
-		"also as correlation": {"message-id", id.Envelope{MessageID: u, CorrelationID: u, Body: order}, true},
-		"in a header":         {"header:x-message-id", id.Envelope{Headers: map[string]any{"x-message-id": u}, Body: order}, true},
-		"in the body":         {"json:/messageId", id.Envelope{Body: []byte(`{"messageId":"` + u + `","orderId":5001}`)}, true},
-		"in both":             {"message-id", id.Envelope{MessageID: u, Body: []byte(`{"messageId":"` + u + `","orderId":5001}`)}, true},
-		"a CloudEvent's":      {"json:/source+json:/id", id.Envelope{Body: []byte(`{"specversion":"1.0","source":"/a","id":"` + u + `"}`)}, true},
-
-		"a short ID":         {"message-id", id.Envelope{MessageID: "order-paid/5001", Body: order}, false},
-		"the order's UUID":   {"json:/orderId", id.Envelope{MessageID: conversationUUID, Body: []byte(`{"orderId":"` + u + `"}`)}, false},
-		"copied from there":  {"message-id", id.Envelope{MessageID: u, Body: []byte(`{"orderId":"` + u + `"}`)}, false},
-		"copied from XML":    {"message-id", id.Envelope{MessageID: u, Body: []byte(`<order id="` + strings.ToUpper(u) + `"/>`)}, false},
-		"an order's header":  {"header:order-id", id.Envelope{Headers: map[string]any{"order-id": u}, Body: order}, false},
-		"a conversation":     {"correlation-id", id.Envelope{CorrelationID: u, Body: order}, false},
-		"with an empty body": {"message-id", id.Envelope{MessageID: u, Body: []byte("{}")}, false},
-		"a hash":             {"hash", id.Envelope{MessageID: u, Body: order}, false},
-	} {
-		messageID, found := id.ParseSources(c.from).Identify(c.message)
-		if got := IsTrusted(&c.message, messageID); !found || got != c.trusted {
-			t.Errorf("%s: found is %t, trusted is %t", name, found, got)
-		}
-	}
-}
-
 func TestAdviceOnSeveralKindsOfEvents(t *testing.T) {
 	kind := func(n int) string { return []string{"order.placed", "order.paid", "order.shipped"}[n%3] }
 	body := func(n int) []byte { return fmt.Appendf(nil, `{"orderId":"A-%d","customerId":%d}`, n/3, 1+n/30) }

@@ -1,6 +1,7 @@
 package id
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -40,7 +41,7 @@ func TypeOf(e *Envelope) (name, place string) {
 }
 
 // Kind tells events apart that have the same ID and body, such as "paid" and "shipped". It consists of the type and the
-// first routing key, of which either may be unknown.
+// routing key, of which either may be unknown.
 type Kind struct {
 	typeName string
 	key      string
@@ -48,21 +49,43 @@ type Kind struct {
 
 // KindOf returns the kind of a message.
 func KindOf(e *Envelope) Kind {
-	var kind Kind
-	kind.typeName, _ = TypeOf(e)
-	if !e.Rerouted {
-		kind.key = e.FirstRoutingKey
+	typeName, _ := TypeOf(e)
+	return Kind{typeName: typeName, key: keyOfKind(e)}
+}
+
+// keyOfKind returns the key with which a message was delivered. An empty key counts as the exchange's name.
+//
+// A first key that differs is put before it, because neither is enough alone. A new event can have copied the first key
+// with the headers of its cause, and a retry loop brings different events back under one key.
+func keyOfKind(e *Envelope) string {
+	exchange, key := e.Exchange, e.RoutingKey
+	if exchange == "" {
+		exchange, key = e.FormerExchange, e.FormerRoutingKey
 	}
-	return kind
+	delivered, first := cmp.Or(key, exchange), e.FirstRoutingKey
+
+	switch {
+	case first == "" || delivered == "":
+		return cmp.Or(first, delivered)
+	case first == delivered || wordsOf(first) == wordsOf(delivered):
+		return first
+	default:
+		return first + "." + delivered
+	}
 }
 
 // String returns a text that is equal only for equal kinds, and "" if both parts are unknown.
 func (k Kind) String() string {
-	words := slices.DeleteFunc(strings.Split(k.key, "."), isNumberOrEmpty)
-	if k.typeName == "" && len(words) == 0 {
+	words := wordsOf(k.key)
+	if k.typeName == "" && words == "" {
 		return ""
 	}
-	return strings.Join(words, ".") + "\x00" + k.typeName
+	return words + "\x00" + k.typeName
+}
+
+// wordsOf returns a routing key without the segments that say nothing about the kind.
+func wordsOf(key string) string {
+	return strings.Join(slices.DeleteFunc(strings.Split(key, "."), isNumberOrEmpty), ".")
 }
 
 // isNumberOrEmpty reports whether a segment of a routing key says nothing about the kind. Numbers and UUIDs name shards,
@@ -85,7 +108,7 @@ const (
 // HasType reports whether the message had a type.
 func (t KindTag) HasType() bool { return t&tagHasType != 0 }
 
-// HasKey reports whether the first routing key of the message was known.
+// HasKey reports whether the routing key of the message was known.
 func (t KindTag) HasKey() bool { return t&tagHasKey != 0 }
 
 // Tag returns the tag of the kind. The ID salts the hash, so that no two kinds collide for every message.

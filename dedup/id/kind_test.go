@@ -8,7 +8,13 @@ import (
 )
 
 func TestWhichKindsDiffer(t *testing.T) {
-	withKey := func(key string) Envelope { return Envelope{FirstRoutingKey: key} }
+	returned := func(first, key string) Envelope {
+		return Envelope{Exchange: "shop", RoutingKey: key, FirstRoutingKey: first}
+	}
+	withKey := func(key string) Envelope { return returned(key, key) }
+	moved := func(exchange, key string) Envelope {
+		return Envelope{RoutingKey: "orders", FirstRoutingKey: key, FormerExchange: exchange, FormerRoutingKey: key}
+	}
 	withHeader := func(name string, value any) Envelope { return Envelope{Headers: map[string]any{name: value}} }
 
 	for name, c := range map[string]struct {
@@ -21,14 +27,22 @@ func TestWhichKindsDiffer(t *testing.T) {
 		"another type":        {Envelope{Type: "Paid"}, Envelope{Type: "Shipped"}, true},
 		"another header":      {withHeader("__TypeId__", "Paid"), withHeader("__TypeId__", []byte("Shipped")), true},
 		"one type, two keys":  {Envelope{Type: "Order", FirstRoutingKey: "paid"}, Envelope{Type: "Order", FirstRoutingKey: "shipped"}, true},
+		"two fanouts":         {Envelope{Exchange: "paid"}, Envelope{Exchange: "shipped"}, true},
+		"a moved fanout":      {Envelope{Exchange: "paid"}, moved("shipped", ""), true},
+		"an empty key":        {withKey("order.paid"), withKey(""), true},
+		"a copied first key":  {withKey("order.paid"), returned("order.paid", "order.shipped"), true},
+		"two in one loop":     {returned("order.paid", "retry"), returned("order.shipped", "retry"), true},
 
 		"the same key":       {withKey("order.paid"), withKey("order.paid"), false},
 		"another shard":      {withKey("order.paid.3"), withKey("7.order.paid"), false},
 		"random keys":        {withKey("5b1c9f0e-8d6a-4a57-9d0e-0c7b8e5f3a21"), withKey("17"), false},
-		"the key was lost":   {withKey("order.paid"), withKey(""), false},
-		"no key at first":    {withKey(""), withKey("order.paid"), false},
-		"rerouted":           {withKey("order.paid"), Envelope{FirstRoutingKey: "retry", Rerouted: true}, false},
-		"rerouted at first":  {Envelope{FirstRoutingKey: "retry", Rerouted: true}, withKey("order.paid"), false},
+		"the key was lost":   {withKey("order.paid"), moved("", ""), false},
+		"no key at first":    {moved("", ""), withKey("order.paid"), false},
+		"another exchange":   {withKey("order.paid"), Envelope{Exchange: "backup", RoutingKey: "order.paid"}, false},
+		"moved":              {withKey("order.paid"), moved("shop", "order.paid"), false},
+		"moved from fanout":  {Envelope{Exchange: "paid"}, moved("paid", ""), false},
+		"back with numbers":  {withKey("order.paid"), returned("order.paid", "0.1.order.paid"), false},
+		"back with a number": {withKey("order.paid"), returned("order.paid", "17"), false},
 		"a type was added":   {withKey("order.paid"), Envelope{Type: "Paid", FirstRoutingKey: "order.paid"}, false},
 		"the type was lost":  {Envelope{Type: "Paid", FirstRoutingKey: "order.paid"}, withKey("order.paid"), false},
 		"a placeholder type": {Envelope{Type: "Paid"}, Envelope{Type: "undefined"}, false},
@@ -52,6 +66,18 @@ func TestTagsAreStable(t *testing.T) {
 	}
 }
 
+// Both are hashed like the key order.paid.
+func TestTagsOfAnExchangeAndOfALaterKeyAreStable(t *testing.T) {
+	fanout := Envelope{Exchange: "order.paid"}
+	returned := Envelope{Exchange: "shop", RoutingKey: "paid", FirstRoutingKey: "order"}
+
+	for _, e := range []Envelope{fanout, returned} {
+		if got := KindOf(&e).Tag(ID{Value: "A-1"}); got != 2984 {
+			t.Errorf("the tag of %+v is %d", e, got)
+		}
+	}
+}
+
 func TestOneIn2000KindsCollides(t *testing.T) {
 	const orders = 200_000
 	paid, shipped := Kind{key: "order.paid"}, Kind{key: "order.shipped"}
@@ -71,7 +97,8 @@ func TestOneIn2000KindsCollides(t *testing.T) {
 }
 
 func TestATagCostsNoAllocation(t *testing.T) {
-	e := Envelope{FirstRoutingKey: "order.v1.paid.17", Headers: map[string]any{"__TypeId__": "Paid"}}
+	const key = "order.v1.paid.17"
+	e := Envelope{Exchange: "shop", RoutingKey: key, FirstRoutingKey: key, Headers: map[string]any{"__TypeId__": "Paid"}}
 
 	if n := testing.AllocsPerRun(100, func() { KindOf(&e).Tag(ID{Value: "A-1"}) }); n > 0 {
 		t.Errorf("%v allocations", n)

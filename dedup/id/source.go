@@ -28,8 +28,11 @@ type Envelope struct {
 	// FirstRoutingKey is the key with which the message first reached its queue, even if a dead-letter exchange has
 	// changed RoutingKey since. It is "" for the default exchange, whose key is only the queue's name.
 	FirstRoutingKey string
-	// Rerouted means that the message may have been published with yet another key before, as for a delayed retry.
-	Rerouted bool
+
+	// FormerExchange and FormerRoutingKey count only if Exchange is the default exchange. They are the route that the
+	// message had before it was moved back to its queue, or "" if none is known.
+	FormerExchange   string
+	FormerRoutingKey string
 }
 
 // ValueAt returns the text at a single place, such as json:/type. It is "" if there is none, or the place is invalid.

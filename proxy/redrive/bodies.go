@@ -67,8 +67,8 @@ func (b bodiesByID) checkUnambiguous(syntax answer.Syntax) error {
 		bodies := b[id]
 		isOtherBody := func(body bodyInfo) bool { return body.digest != bodies[0].digest }
 		if len(bodies) > 1 && !slices.ContainsFunc(bodies, isOtherBody) {
-			return answer.Usagef("nothing was deleted: the dead letters with the ID %s are %d different events. "+
-				"Choose one by its routing key or type", answer.DisplayID(id), len(bodies))
+			return answer.Usagef("nothing was deleted: the dead letters with the ID %s may be %d different events. "+
+				"Choose one by its routing key or type, or discard it by its name", answer.DisplayID(id), len(bodies))
 		}
 		if len(bodies) > 1 {
 			return answer.Usagef("nothing was deleted: the dead letters with the ID %s have %d different bodies. "+

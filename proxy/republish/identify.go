@@ -20,7 +20,7 @@ func Identifier(cfg dedup.QueueConfig) func(id.Envelope) string {
 
 // Envelope returns the parts of d that an ID can come from.
 func Envelope(d *broker.Delivery) id.Envelope {
-	firstKey, rerouted := firstkey.Of(d)
+	formerExchange, formerKey := firstkey.LastNamedRoute(d)
 
 	return id.Envelope{
 		MessageID:     d.MessageId,
@@ -31,7 +31,8 @@ func Envelope(d *broker.Delivery) id.Envelope {
 		Headers:       d.Headers,
 		Body:          d.Body,
 
-		FirstRoutingKey: firstKey,
-		Rerouted:        rerouted,
+		FirstRoutingKey:  firstkey.Of(d),
+		FormerExchange:   formerExchange,
+		FormerRoutingKey: formerKey,
 	}
 }

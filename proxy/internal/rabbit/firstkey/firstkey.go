@@ -17,15 +17,20 @@ import (
 const Header = "x-rabbitonce-first-routing-key"
 
 // Of returns the first key of a delivery, after Note. It is "" for the default exchange, whose key is only the queue's
-// name. rerouted means that the message may have been published with yet another key before.
-func Of(d *broker.Delivery) (key string, rerouted bool) {
-	_, key, noted := readHeader(d.Headers)
-	if !noted {
-		key = namedKey(d.Exchange, d.RoutingKey)
+// name.
+func Of(d *broker.Delivery) string {
+	if _, key, noted := readHeader(d.Headers); noted {
+		return key
 	}
+	return namedKey(d.Exchange, d.RoutingKey)
+}
 
+// MayBeOfRetry reports whether the first key of a delivery may be that of a retry, and not its publisher's choice: the
+// message was delayed or republished on its way to the queue.
+func MayBeOfRetry(d *broker.Delivery) bool {
+	_, _, noted := readHeader(d.Headers)
 	cameFromOtherQueue := !noted && d.Headers["x-death"] != nil
-	return key, cameFromOtherQueue || wasResent(d.Headers)
+	return cameFromOtherQueue || wasResent(d.Headers)
 }
 
 // wasResent reports whether the headers show a way of retrying that needs no dead-letter exchange.
@@ -78,9 +83,7 @@ func earlierKey(queue string, headers broker.Table) (key string, found bool) {
 
 	if death := firstDeath(queue, headers); death != nil {
 		found = true
-		if keys, _ := death["routing-keys"].([]any); len(keys) > 0 {
-			key = namedKey(text(death["exchange"]), text(keys[0])) // further keys are those of CC
-		}
+		_, key = routeOf(death)
 	}
 
 	// Another tool has moved a dead letter back, which leaves the dead letter's headers.

@@ -68,30 +68,37 @@ func (r *Report) Effect() string {
 func (r *Report) Remedy() string { return r.Advice().String() }
 
 // Advice says how to end the conflicts and finish their work. QUEUE stands for the queue's name.
+//
+// The repeats of an event come first, because every later step would do their work again.
 func (r *Report) Advice() remedy.Text {
+	var text remedy.Text
+	if r.Handling != Sent {
+		text = "First discard the dead letters that only repeat an event, such as a resend or a duplicate under a second routing key: " +
+			"a new ID would repeat their work. "
+	}
+
 	setting := "DEDUP_ID_FROM to what names one event"
 	if r.Cure != "" {
 		setting = "DEDUP_ID_FROM=" + r.Cure
 	}
-	text := "If they are different events, set " + remedy.Prose(setting) + " and restart all replicas. "
+	text += "Only if different events share an ID, set " + remedy.Prose(setting) + " and restart all replicas. "
 	if slices.Contains(id.ParseSources(r.Cure).Places(), id.PlaceRoutingKey) {
 		text += "A duplicate that has another routing key is then processed again. " +
-			"A message from the default exchange, as after a shovel, has no key, and so no ID: " +
+			"A message with an empty key or from the default exchange, as after a shovel, then has no ID: " +
 			"add no fallback for it, which would skip events. "
 	}
 
 	switch r.Handling {
 	case Copied:
 		text += "If your service stores keys, then run `rabbitonce redrive QUEUE --reason conflict-sent` to do the skipped work. " +
-			"If it stores none, discard the copies, and in any case those of resends: a retry would repeat the work. " +
+			"If it stores none, discard the copies: a retry would repeat the work. " +
 			"The work of a copy with the reason conflict-unknown may have been done: check it in the service first."
 	case Sent:
 		text += "If your service stores keys, then publish the skipped events again."
 	case Rejected:
-		text += "Then retry their dead letters. If they are resends of one event, discard those instead."
+		text += "Then retry their dead letters."
 	default:
-		text += "Then run `rabbitonce redrive QUEUE --reason conflict` to do their work. " +
-			"Before that, discard the dead letters that are only resends of an event."
+		text += "Then run `rabbitonce redrive QUEUE --reason conflict` to do their work."
 	}
 	return text + " Read " + manual.Address + "docs/2-adopt/conflicts.md#conflicts first."
 }

@@ -1,4 +1,4 @@
-// Package sharedid recognises different messages that share an ID, and says what to do about them.
+// Package sharedid reports different messages that share an ID, and says what to do about them.
 //
 // The store compares the bodies. If they are equal, the kind in a done record can still tell two events apart.
 package sharedid
@@ -8,35 +8,21 @@ import (
 	"strings"
 
 	"rabbitonce/dedup"
-	"rabbitonce/dedup/advice"
 	"rabbitonce/dedup/id"
 )
-
-// IsOtherEvent reports whether a message is another event than the one with the same ID and body that has left this tag.
-// With a trusted ID it is not, because one event can be published under several keys.
-func IsOtherEvent(e *id.Envelope, messageID id.ID, recorded id.KindTag) bool {
-	return id.KindOf(e).Differs(recorded, messageID) && !advice.IsTrusted(e, messageID)
-}
-
-// KindThatCounts returns what tells a message from others with its ID and body, or "" if nothing does.
-func KindThatCounts(e *id.Envelope, messageID id.ID) string {
-	kind := id.KindOf(e).String()
-	if kind == "" || advice.IsTrusted(e, messageID) {
-		return ""
-	}
-	return kind
-}
 
 // Cure returns a DEDUP_ID_FROM that tells a message from the one that has left this tag. It is "" if they are not known to
 // differ in kind, or if no place is safe to add.
 func Cure(cfg *dedup.QueueConfig, e *id.Envelope, messageID id.ID, recorded id.KindTag) string {
-	if !id.KindOf(e).Differs(recorded, messageID) {
+	// An ID can include the first routing key, but neither the exchange nor a later key.
+	withFirstKey := &id.Envelope{Type: e.Type, Headers: e.Headers, FirstRoutingKey: e.FirstRoutingKey}
+	if !id.KindOf(e).Differs(recorded, messageID) || !id.KindOf(withFirstKey).Differs(recorded, messageID) {
 		return ""
 	}
 
 	// The tag does not say which of its parts differs.
 	var places []string
-	if recorded.HasKey() && !hasNumberedKey(e) && !mayHash(cfg) {
+	if recorded.HasKey() && !hasNumberedKey(withFirstKey) && !mayHash(cfg) {
 		places = append(places, id.PlaceRoutingKey)
 	}
 	if recorded.HasType() {

@@ -4,7 +4,7 @@ import (
 	"hash/maphash"
 	"strings"
 
-	"rabbitonce/dedup/id"
+	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/republish"
 )
 
@@ -32,7 +32,7 @@ func (f *duplicateFinder) add(name Name, dead republish.DeadLetter) {
 func (f *duplicateFinder) hash(dead republish.DeadLetter) uint64 {
 	idHash := maphash.String(f.seed, dead.ID)
 	bodyHash := maphash.Bytes(f.seed, dead.Body)
-	kindHash := maphash.String(f.seed, id.KindOf(new(republish.Envelope(dead.Original()))).String())
+	kindHash := maphash.String(f.seed, letter.EventKey(dead))
 	return maphash.Comparable(f.seed, [3]uint64{idHash, bodyHash, kindHash})
 }
 

@@ -11,7 +11,6 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/inspect"
-	"rabbitonce/proxy/internal/request/sharedid"
 	"rabbitonce/proxy/internal/tools/deadletters/letter"
 	"rabbitonce/proxy/republish"
 )
@@ -108,7 +107,7 @@ func (l recordLookup) belongsTo(message *broker.Delivery) bool {
 	if !l.Found || l.Record.Fingerprint != id.FingerprintOf(message.Body) {
 		return false
 	}
-	return !sharedid.IsOtherEvent(new(republish.Envelope(message)), l.id, l.Record.Kind)
+	return !id.KindOf(new(republish.Envelope(message))).Differs(l.Record.Kind, l.id)
 }
 
 // identify returns the ID under which a message is claimed. Its Value is "" if there is none.

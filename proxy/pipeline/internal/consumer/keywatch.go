@@ -17,7 +17,8 @@ const maxReplacedRoutes = 100
 // warningTime is how long the warning of a KeyWatch stands at least.
 const warningTime = 15 * time.Minute
 
-const copiedHeadersHint = "a retry keeps its first key, but a new event then gets a wrong key, and can be skipped as a duplicate. " +
+const copiedHeadersHint = "a retry keeps its first key, but a new event then gets a wrong key, " +
+	"and can become a conflict or be skipped as a duplicate. " +
 	"Publish new events without the headers x-death and x-rabbitonce-* of their cause"
 
 // route is the exchange and key with which the broker has delivered a message.
@@ -39,7 +40,7 @@ type KeyWatch struct {
 
 // check looks at a restored delivery.
 func (w *KeyWatch) check(delivered route, d *broker.Delivery) {
-	first, rerouted := firstkey.Of(d)
+	first := firstkey.Of(d)
 	mayNameEvent := firstkey.MayNameEvent(w.Queue, delivered.exchange, delivered.key)
 	hasLoopedOrMoved := d.Headers[firstkey.Header] != nil
 
@@ -47,7 +48,7 @@ func (w *KeyWatch) check(delivered route, d *broker.Delivery) {
 	case first == "": // the default exchange gives no key that could mislead
 
 	case first == delivered.key:
-		if !rerouted {
+		if !firstkey.MayBeOfRetry(d) {
 			w.checkFresh(delivered)
 		}
 

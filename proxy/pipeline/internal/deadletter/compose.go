@@ -4,7 +4,9 @@ import (
 	"strings"
 	"time"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/internal/rabbit/firstkey"
 	"rabbitonce/proxy/internal/rabbit/searched"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/pipeline/internal/message"
@@ -25,6 +27,13 @@ func Compose(
 
 	msg = republish.Copy(d, prefix)
 	headers := msg.Headers
+
+	// A conflict that was moved back keeps the route that has made it one, or its next return could pass for a duplicate.
+	// Other dead letters keep the default exchange, because their record's ID may be a hash of it.
+	if exchange, key := firstkey.LastNamedRoute(d); info.Reason == dedup.ReasonConflict && exchange != "" {
+		headers[prefix+"exchange"] = exchange
+		headers[prefix+"routing-key"] = key
+	}
 
 	// These may be left from an earlier dead letter or a wait queue.
 	delete(headers, message.OutcomesKnownHeader)

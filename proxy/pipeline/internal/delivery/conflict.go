@@ -4,6 +4,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
+	"rabbitonce/proxy/internal/rabbit/firstkey"
 	"rabbitonce/proxy/internal/request/failure"
 	"rabbitonce/proxy/pipeline/internal/message"
 )
@@ -50,8 +51,20 @@ func (r *Recorder) deadLetterConflict(reason dedup.Reason) message.Next {
 
 // describeConflict begins the error of a conflict's dead letter.
 func describeConflict(m *message.Message, other dedup.Record) string {
-	if other.Fingerprint == m.Fingerprint {
-		return "this message ID was already used with the same body, but another routing key or type. "
+	if other.Fingerprint != m.Fingerprint {
+		return "this message ID was already used with a different body. "
 	}
-	return "this message ID was already used with a different body. "
+
+	// The dead-letter tools show the first key, so the text names any other key that has counted.
+	const otherKind = "this message ID was already used with the same body, but another routing key or type. "
+	exchange, key := firstkey.LastNamedRoute(m.Delivery)
+
+	switch {
+	case exchange != "" && key == "":
+		return otherKind + "Its key is empty, so the name of its exchange counts. "
+	case key != "" && key != firstkey.Of(m.Delivery):
+		return otherKind + "It came under another key than the first one in its headers, as a retry or with copied headers. "
+	default:
+		return otherKind
+	}
 }

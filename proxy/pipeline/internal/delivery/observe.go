@@ -53,15 +53,13 @@ func (s *Sender) sendDespiteVerdict() message.Next {
 
 // mayConflict reports whether the message is a conflict, or can turn out to be one when its record is done.
 func (a *Attempt) mayConflict() bool {
-	m := a.Message
-
 	switch {
 	case a.Claim.Verdict == dedup.Conflict:
 		return true
 	case a.Claim.Verdict == dedup.Done || !detectsConflicts(a.deliverer.Cfg):
 		return false
 	default:
-		return sharedid.KindThatCounts(m.Envelope(), m.ID) != ""
+		return a.Message.Kind != 0
 	}
 }
 

@@ -3,7 +3,6 @@ package message
 import (
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
-	"rabbitonce/proxy/internal/request/sharedid"
 	"rabbitonce/proxy/republish"
 )
 
@@ -26,5 +25,5 @@ func (m *Message) Matches(record dedup.Record) bool {
 	if record.Kind == 0 || record.Kind == m.Kind {
 		return true
 	}
-	return !sharedid.IsOtherEvent(m.Envelope(), m.ID, record.Kind)
+	return !id.KindOf(m.Envelope()).Differs(record.Kind, m.ID)
 }

@@ -83,12 +83,28 @@ func (w *World) Key(value string) string {
 // Record returns the record of a message ID of the first queue, whatever the store's state. It is zero if there is none.
 func (w *World) Record(id string) dedup.Record {
 	w.t.Helper()
-	settings := w.config.Dedup
-	settings.Store = dedup.StoreMemory
-	settings.Memory = func() *dedup.Memory { return w.Store }
-	store, err := dedup.New(settings)
-	must.Succeed(w.t, err)
+	store := w.openStore()
 	record, _, err := store.Inspect(context.Background(), w.Key(id))
 	must.Succeed(w.t, cmp.Or(err, store.Close()))
 	return record
+}
+
+// RecordSuccess writes a done record for a message ID of the first queue, as a replica of another version might have.
+func (w *World) RecordSuccess(id string, success dedup.Success) {
+	w.t.Helper()
+	store := w.openStore()
+	_, err := store.SucceedAs(context.Background(), w.Key(id), success, w.config.Queues[0].Dedup.Retention)
+	must.Succeed(w.t, cmp.Or(err, store.Close()))
+}
+
+// openStore opens the store, whatever its state.
+func (w *World) openStore() *dedup.Store {
+	w.t.Helper()
+	settings := w.config.Dedup
+	settings.Store = dedup.StoreMemory
+	settings.Memory = func() *dedup.Memory { return w.Store }
+
+	store, err := dedup.New(settings)
+	must.Succeed(w.t, err)
+	return store
 }

@@ -5,7 +5,6 @@ import (
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/internal/base/event"
 	"rabbitonce/proxy/internal/request/failure"
-	"rabbitonce/proxy/internal/request/sharedid"
 	"rabbitonce/proxy/republish"
 )
 
@@ -14,9 +13,9 @@ func EventOf(dead republish.DeadLetter) event.Name {
 	return event.Of(new(republish.Envelope(dead.Original())))
 }
 
-// EventKey returns a text that differs between dead letters with the same ID and body if they are different events.
+// EventKey returns a text that differs between dead letters with the same ID and body if they may be different events.
 func EventKey(dead republish.DeadLetter) string {
-	return sharedid.KindThatCounts(new(republish.Envelope(Original(dead))), id.ID{Value: dead.ID})
+	return id.KindOf(new(republish.Envelope(dead.Original()))).String()
 }
 
 // IsSentCopy reports whether a dead letter is only the copy of a conflict that observe mode has sent.

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"fmt"
 
-	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/answer"
 	"rabbitonce/proxy/republish"
 )
@@ -31,8 +30,7 @@ func NameOf(dead republish.DeadLetter) Name {
 
 	// The broker's time has only seconds, in which two events with the same ID and body may have died.
 	if dead.ByBroker {
-		envelope := republish.Envelope(dead.Original())
-		hash.Write([]byte(id.KindOf(&envelope).String()))
+		hash.Write([]byte(EventKey(dead)))
 	}
 
 	hash.Write(dead.Body)

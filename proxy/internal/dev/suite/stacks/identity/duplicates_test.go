@@ -15,30 +15,42 @@ import (
 	"rabbitonce/proxy/internal/dev/kit/testkit"
 )
 
-// The event order.paid has succeeded, under an ID that is not trusted. Then its duplicate comes by another way.
-func TestTrueDuplicatesAreSkipped(t *testing.T) {
+// The event order.paid has succeeded. Then its duplicate comes by another way.
+func TestTrueDuplicatesAreNotSentAgain(t *testing.T) {
 	t.Parallel()
+	notInNames := regexp.MustCompile(`\W+`)
 	broker := fixture.StartBroker(t, testkit.BrokerOptions{
 		Management: true,
 		Plugins:    []string{"rabbitmq_shovel", "rabbitmq_federation", "rabbitmq_consistent_hash_exchange"},
 	})
 
 	for name, sendDuplicate := range map[string]func(shop, testkit.Message){
-		"a team's loop":        shop.sendThroughLoop,
-		"a retry queue":        shop.sendThroughRetryQueue,
 		"a shovel":             func(s shop, m testkit.Message) { s.shovel(m, "dest-exchange", s.exchange) },
 		"move messages":        func(s shop, m testkit.Message) { s.shovel(m, "dest-queue", s.Queue) },
 		"federation":           shop.federate,
 		"consistent hash":      shop.sendWithRandomKey,
 		"CC and BCC":           withKeyAndHeaders("order.paid", amqp.Table{"CC": []any{"audit"}, "BCC": []any{"archive"}}),
 		"NServiceBus's delays": withKeyAndHeaders("0.0.1.0.1.order.paid", nil),
-		"Spring's recoverer":   withKeyAndHeaders("error.order.paid", amqp.Table{"x-original-routingKey": "order.paid"}),
-		"x-delay":              withKeyAndHeaders("retry", amqp.Table{"x-delay": int32(-5000)}),
+		"x-delay":              withKeyAndHeaders("order.paid", amqp.Table{"x-delay": int32(-5000)}),
 	} {
-		t.Run(regexp.MustCompile(`\W+`).ReplaceAllString(name, "-"), func(t *testing.T) {
+		t.Run("skipped-"+notInNames.ReplaceAllString(name, "-"), func(t *testing.T) {
 			t.Parallel()
 			s := openShop(fixture.NewDeploymentOn(t, broker, fixture.Shared.Redis, nil))
-			s.wantSkipped("json:/orderId", s.event("order.paid", "A-1", 1), sendDuplicate)
+			s.wantSkipped(s.startAfterDuplicate("json:/orderId", s.event("order.paid", "A-1", 1), sendDuplicate))
+		})
+	}
+
+	// Under another key, a duplicate cannot be told from another event.
+	for name, sendDuplicate := range map[string]func(shop, testkit.Message){
+		"a team's loop":      shop.sendThroughLoop,
+		"a retry queue":      shop.sendThroughRetryQueue,
+		"Spring's recoverer": withKeyAndHeaders("error.order.paid", amqp.Table{"x-original-routingKey": "order.paid"}),
+		"x-delay":            withKeyAndHeaders("retry", amqp.Table{"x-delay": int32(-5000)}),
+	} {
+		t.Run("kept-"+notInNames.ReplaceAllString(name, "-"), func(t *testing.T) {
+			t.Parallel()
+			s := openShop(fixture.NewDeploymentOn(t, broker, fixture.Shared.Redis, nil))
+			s.wantConflict(s.startAfterDuplicate("json:/orderId", s.event("order.paid", "A-1", 1), sendDuplicate))
 		})
 	}
 
@@ -54,13 +66,14 @@ func TestTrueDuplicatesAreSkipped(t *testing.T) {
 			} else {
 				m.Body = fmt.Appendf(nil, `{"messageId":%q,"orderId":5001}`, uuid)
 			}
-			s.wantSkipped(from, m, withKeyAndHeaders("invoice.due", nil))
+			s.wantConflict(s.startAfterDuplicate(from, m, withKeyAndHeaders("invoice.due", nil)))
 		})
 	}
 }
 
-// wantSkipped sends the duplicate while no replica consumes, so that the test can play the team's own consumer.
-func (s shop) wantSkipped(idFrom string, m testkit.Message, sendDuplicate func(shop, testkit.Message)) {
+// startAfterDuplicate lets a message succeed, and sends its duplicate while no replica consumes, so that the test can play
+// the team's own consumer. It returns the replica that gets the duplicate.
+func (s shop) startAfterDuplicate(idFrom string, m testkit.Message, sendDuplicate func(shop, testkit.Message)) *fixture.Replica {
 	s.Must(s.Client.Delete(s.Queue))
 	s.Must(s.Client.DeclareSource(s.Queue, amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": s.delayQueue()}))
 	s.Must(s.Client.Bind(s.Queue, "#", s.exchange))
@@ -75,12 +88,23 @@ func (s shop) wantSkipped(idFrom string, m testkit.Message, sendDuplicate func(s
 	first.Terminate()
 
 	sendDuplicate(s, m)
-	second := s.Start()
-	second.WaitOutcomes(map[string]float64{"duplicate": 1})
+	return s.Start()
+}
+
+func (s shop) wantConflict(r *fixture.Replica) {
+	s.WaitDepth(s.Dead, 1)
+	s.Emptied()
+
+	s.WantPosts(1)
+	must.Contain(s, r.Logs.Text(), "a duplicate under a second routing key")
+}
+
+func (s shop) wantSkipped(r *fixture.Replica) {
+	r.WaitOutcomes(map[string]float64{"duplicate": 1})
 
 	s.WantPosts(1)
 	s.NoDeadLetters()
-	must.Omit(s, second.PublicText(), "share an ID")
+	must.Omit(s, r.PublicText(), "share an ID")
 }
 
 func (s shop) delayQueue() string { return s.Queue + ".delay" }

@@ -117,6 +117,16 @@ func (s *topicShop) sendThroughLoop(key string, m amqp.Publishing) {
 	}
 }
 
+// consumeAfterEach takes each step while no replica runs, and then lets one work off the queue.
+func (s *topicShop) consumeAfterEach(steps ...func(*topicShop)) {
+	for i, step := range steps {
+		step(s)
+		r := s.Start(fmt.Sprint("replica-", i))
+		time.Sleep(time.Minute)
+		r.Stop()
+	}
+}
+
 // moveDeadLetters puts the dead letters back as a shovel does.
 func (s *topicShop) moveDeadLetters() {
 	deadLetters := s.Broker.Messages(world.DeadLetterQueue)

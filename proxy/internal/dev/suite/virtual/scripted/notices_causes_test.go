@@ -27,7 +27,7 @@ func TestAConflictNamesACorrectionBeforeAnotherID(t *testing.T) {
 		deliver(w, jqMessage("a", "corrected"))
 		deliver(w, jqMessage("a", "original"))
 
-		before, _, found := strings.Cut(renderedPage(r), "If they are different events")
+		before, _, found := strings.Cut(renderedPage(r), "Only if different events share an ID")
 		w.Want("a correction comes first", found && strings.Contains(before, "that you have corrected"), true)
 	})
 }
