@@ -208,7 +208,7 @@ func judgeSuccess(subject findingSubject, message string, body []byte) finding {
 		return subject.warn(message+", but the response is a fault", "set "+hint.AnyDoneText)
 	case len(errorPhrase) > 0:
 		return subject.warn(message+", but the response looks like an error page",
-			"unless the service can answer 500 for errors, set FORWARD_FAIL_TEXT to: "+string(errorPhrase))
+			"set "+hint.AnyDoneText+". Or, if such an error never follows saved work, set FORWARD_FAIL_TEXT to: "+string(errorPhrase))
 	case passwordField.Match(body):
 		return subject.warn(message+", but the response asks for a password",
 			"if the service did the work, set "+hint.AnyDoneText+". "+

@@ -8,7 +8,7 @@ import (
 
 const (
 	page        = "<!DOCTYPE html>\n<html><title>Back at noon</title></html>"
-	fatalReport = "<br />\n<b>Fatal error</b>:  Uncaught TypeError in /app/book.php:8\n  thrown in <b>/app/book.php</b> on line <b>8</b><br />\n"
+	fatalReport = "<br />\n<b>Fatal error</b>:  Uncaught TypeError in /app/book.php:8\n  thrown in <b>book.php</b> on line <b>8</b><br />\n"
 	warning     = "<br />\n<b>Warning</b>:  Undefined variable $tax in <b>/app/book.php</b> on line <b>5</b><br />\n"
 	lateHeader  = "\nWarning: Cannot modify header information - headers already sent by (output started at /a.php:1) in /a.php on line 9\n"
 	envelope    = `<env:Envelope xmlns:env="http://www.w3.org/2003/05/soap-envelope"><env:Body>`

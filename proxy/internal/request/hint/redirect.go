@@ -35,7 +35,8 @@ func (s Setup) forRedirect(result forward.Result) string {
 			" (name that status in no other list, and retry no dead letter whose work is done). Otherwise "
 	}
 	return facts + "FORWARD_HEADERS may need Accept: application/json (after a failed validation), credentials, " +
-		"or X-Forwarded-Proto: https. Use the final URL only if it is the handler itself, because another page may answer 200 without doing the work"
+		"or X-Forwarded-Proto: https. Use the final URL only if it is the handler itself, " +
+		"because another page may answer 200 without doing the work"
 }
 
 func parseOrEmpty(address string) *url.URL {

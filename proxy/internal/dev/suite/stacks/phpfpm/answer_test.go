@@ -50,7 +50,7 @@ func TestOutcomes(t *testing.T) {
 			"after much of both":  {"output=100,warn=2000,throw", forward.Unknown, 200, fatalHint, "out of stock"},
 			"only displayed":      {unlogged + "output=100,throw", forward.Unknown, 200, fatalHint, "out of stock"},
 			"only as plain text":  {unlogged + "set=html_errors=0,parse", forward.Unknown, 200, fatalHint, "Parse error: "},
-			"after its word":      {"header=Delivery-Action: done,output=9,throw", forward.Done, 200, "", ""},
+			"after its word":      {"header=Delivery-Action: done,output=9,throw", forward.Unknown, 200, "", "out of stock"},
 			"after 500 was set":   {"status=500,set=error_log=errors,output=9,throw", forward.Fail, 500, "", ""},
 			"hidden in error_log": {"set=error_log=errors,output=9,throw", forward.Done, 200, "", ""}, // a limit in the manual
 			"killed":              {"die", forward.Unknown, 0, "without an answer", ""},

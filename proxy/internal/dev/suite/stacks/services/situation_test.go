@@ -56,6 +56,8 @@ const (
 	repeats consequence = iota
 	// mayRepeat is the same, if a race goes that way.
 	mayRepeat
+	// givesUp: the message becomes a dead letter after one request, whether or not its work is saved.
+	givesUp
 	// loses: no client can see the failure, so curl must lose messages too.
 	loses
 )
@@ -82,6 +84,9 @@ func (l limit) check(t *testing.T, ours, curls books) {
 		must.Equal(t, "lost messages", 0, ours.Lost)
 	case mayRepeat:
 		must.Equal(t, "lost messages", 0, ours.Lost)
+	case givesUp:
+		must.Equal(t, "rabbitonce gives messages up", true, ours.Dead > 0)
+		must.Equal(t, "lost or repeated messages", 0, ours.Lost+ours.Twice+ours.Resent)
 	case loses:
 		must.Equal(t, "rabbitonce loses messages", true, ours.Lost > 0)
 		must.Equal(t, "curl loses messages", true, curls.Lost > 0)

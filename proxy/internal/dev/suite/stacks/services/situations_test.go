@@ -50,12 +50,13 @@ func longAnswers() []situation {
 
 func brokenAnswers() []situation {
 	looksComplete := limit{on: endingByClosing, harm: loses, reason: "a broken answer looks like a complete one"}
+	showsFatalError := limit{on: onPHP, harm: givesUp, reason: "PHP completes the answer with its report of a fatal error"}
 	savesFirst := "read, save, print saved, " + progress + ", throw"
 
 	return []situation{
 		{
 			name: "prints-then-throws", steps: "read, " + progress + ", throw, save", failsOnce: true, mayBreak: true,
-			limits: []limit{looksComplete, {on: onPHP, harm: loses, reason: "PHP completes the answer, so only a fail text helps"}},
+			limits: []limit{looksComplete, showsFatalError},
 		},
 		{
 			name: "prints-then-dies", steps: "read, " + progress + ", die, save", failsOnce: true, mayBreak: true,
@@ -64,12 +65,15 @@ func brokenAnswers() []situation {
 		},
 		{
 			name: "saves-prints-then-throws", steps: savesFirst, except: variants,
-			limits: []limit{{
+			limits: []limit{showsFatalError, {
 				on:   []string{"gunicorn", "gunicorn-threads", "apache", "uvicorn", "node", "java", "tomcat"},
 				harm: repeats, reason: "it looks like a handler that throws before it saves",
 			}},
 		},
-		{name: "saves-prints-then-throws-with-done-text", steps: savesFirst, except: variants, doneText: "Order saved"},
+		{
+			name: "saves-prints-then-throws-with-done-text", steps: savesFirst, except: variants, doneText: "Order saved",
+			limits: []limit{showsFatalError},
+		},
 	}
 }
 
