@@ -125,18 +125,22 @@ func TestMarkingDeadLettersAsDone(t *testing.T) {
 
 func TestClearingTheDeadLettersOfACrashByWhatIsPrinted(t *testing.T) {
 	record(t, "dead_letters_crash", world.Options{}, func(term *terminal) {
-		term.mask(`(dead-id[ ",]+)[0-9a-f]{16}`, "${1}<dead-id>")
+		// An expired claim is taken over at a random moment, from which a dead letter's name is derived.
+		term.mask(`\b[0-9a-f]{12}\b`, "<its name..>")
+		term.mask(`\d\d:\d\d:\d\d(\.\d+)?Z`, "<time...>")
+		term.mask(`\dm\d+s ago`, "<... ago>")
+
 		term.Script("order-1", world.Reply{Hang: true})
 		term.Script("order-2", world.Reply{Hang: true}, world.Reply{})
 
 		killed := term.start("killed")
 		for _, id := range []string{"order-1", "order-2"} {
 			term.Publish(id)
-			term.wait(time.Second)
+			term.wait(7 * time.Second)
 		}
 		killed.Kill()
 		term.start("second")
-		term.wait(3 * time.Minute)
+		term.wait(150 * time.Second)
 
 		term.note("A replica was killed during two requests. The service has done the work of order-1 only.")
 		term.run("inspect orders")
