@@ -13,8 +13,9 @@ if (strlen($body) !== (int) $_SERVER['CONTENT_LENGTH']) {
     exit('the request broke off, or its body is multipart and needs enable_post_data_reading = off');
 }
 
+http_response_code(502); // from here on, an early end may follow the work, so its outcome is unknown
+
 // Replace this with your work.
-// If it fails after it has stored something, the retry stores that again. inbox.php prevents this.
 $key = $_SERVER['HTTP_IDEMPOTENCY_KEY'] ?? 'no ID';
 if (!file_put_contents('/tmp/orders.log', "$key: $body\n", FILE_APPEND)) {
     exit('cannot write the log');

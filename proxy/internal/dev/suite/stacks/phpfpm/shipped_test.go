@@ -49,6 +49,16 @@ func TestShippedPoolReportsAFatalErrorAfterOutput(t *testing.T) {
 	}
 }
 
+// The script has no inbox, so a retry would store the order again.
+func TestShippedScriptLeavesAFailedWorkUnknown(t *testing.T) {
+	t.Parallel()
+	p := startAsInTheImage(t, doctest.Read(t, shippedPool))
+
+	for _, code := range []string{"exit;", "throw new Exception('no mail server');"} {
+		p.want(code, p.writeOrders(code).Post(p.Ctx, message("a")), forward.Unknown, 502, "")
+	}
+}
+
 func TestShippedPoolKeepsTheStatusOfAScriptWithLeadingBytes(t *testing.T) {
 	t.Parallel()
 	p := startAsInTheImage(t, doctest.Read(t, shippedPool)+withMySQL)
