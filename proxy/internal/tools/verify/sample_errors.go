@@ -22,6 +22,8 @@ func (o Options) sampleRemedy(result forward.Result, isFirst bool) string {
 	switch {
 	case result.Status/100 == 2 && result.Err == nil:
 		return "let the handler answer a status of FORWARD_STATUS_DONE, and check that --url reaches it"
+	case result.FalseSuccess() != nil:
+		return result.FalseSuccess().Error()
 	case forward.FastCGIHint(result.Err) != "":
 		return forward.FastCGIHint(result.Err)
 	case result.Status == http.StatusUnauthorized, result.Status == http.StatusForbidden:

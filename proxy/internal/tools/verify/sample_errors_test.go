@@ -25,3 +25,10 @@ func TestRemedyNamesTheOptionsThatTheURLLacks(t *testing.T) {
 		must.Equal(t, "first remedy", want, first)
 	}
 }
+
+func TestASampleWhoseAnswerLooksLikeAnErrorGetsItsRemedy(t *testing.T) {
+	page := &forward.FalseSuccess{Problem: "the answer is a web page", Remedy: "Set FORWARD_DONE_TEXT"}
+
+	remedy := Options{}.sampleRemedy(forward.Result{Status: http.StatusOK, Err: page}, true)
+	must.Contain(t, remedy, page.Problem, page.Remedy)
+}
