@@ -50,7 +50,7 @@ type operation struct {
 	retention   int64          // how long the key lives after a write
 	delay       int64          // opWait: until the retry is due
 	class       WaitClass      // opWait
-	status      uint16         // opSucceed: see Success.statusField
+	status      uint16         // opSucceed, opFinish: see Success.statusField
 	reason      Reason         // opMarkDead
 	unknown     bool           // opMarkDead: the attempt's outcome is unknown
 	deadID      deadID         // opClaim, opMarkDead, opDeleteDead, opFinish

@@ -124,8 +124,8 @@ func decideFinish(found *record, op *operation, now int64) decision {
 		return notApplied(found)
 	}
 
-	// The record keeps its fingerprint. A report has no HTTP status.
-	success := &operation{fingerprint: found.fingerprint}
+	// The record keeps its fingerprint.
+	success := &operation{fingerprint: found.fingerprint, status: op.status}
 	return decideSucceed(found, success, now)
 }
 

@@ -101,6 +101,7 @@ func appendTokenArguments(buf []byte, op *operation) []byte {
 
 	case opFinish:
 		buf = append(buf, op.deadID[:]...)
+		buf = binary.BigEndian.AppendUint16(buf, op.status)
 
 	case opWait:
 		buf = appendUint48(buf, op.delay)

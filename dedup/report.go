@@ -3,6 +3,8 @@ package dedup
 import (
 	"context"
 	"time"
+
+	"rabbitonce/dedup/id"
 )
 
 // Job is an attempt that outlives its HTTP request, with the settings of its queue. The holder drops its Lease, and
@@ -10,6 +12,7 @@ import (
 // after an error.
 type Job struct {
 	Attempt
+	Kind id.KindTag // of the job's message, which ReportDone records; 0 if unknown
 
 	Silence   time.Duration // the lease that ReportWorking grants
 	WorkMax   time.Duration // how far that lease may reach beyond the claim's deadline
@@ -66,6 +69,7 @@ func (s *Store) ReportWorking(ctx context.Context, job Job) (Receipt, error) {
 // Like Succeed, it fails if fewer than DEDUP_WAIT_REPLICAS confirm the write.
 func (s *Store) ReportDone(ctx context.Context, job Job) (Receipt, error) {
 	op := job.operation(opFinish)
+	op.status = Success{Kind: job.Kind}.statusField() // a report has no HTTP status
 	op.waitForReplicas = true
 
 	result, err := s.do(ctx, op)

@@ -27,7 +27,8 @@ type Success struct {
 //   - The second has copied the headers of a retry or a dead letter of the first, and so gets its key.
 //   - They differ only in a part that the first lacked: its type, or its key, as after the default exchange.
 //   - The second lacks a part that the first had. The tag is one hash of both parts, so the other is not compared either.
-//   - The first was long work that reported its success. Its record holds no kind.
+//   - The first was long work, and reported its success to a process that did not know its kind: another one than had sent
+//     it, or one that had given the job up as silent.
 //   - Their tags are equal by chance, once in 2,048 times.
 const (
 	maxHTTPStatus   = 999

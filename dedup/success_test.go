@@ -26,6 +26,17 @@ func TestADoneRecordKeepsTheKindInItsSize(t *testing.T) {
 	})
 }
 
+func TestAReportedSuccessKeepsTheKind(t *testing.T) {
+	eachStore(t, func(b *bench) {
+		job := b.accept()
+		job.Kind = id.KindOf(&id.Envelope{FirstRoutingKey: "order.paid"}).Tag(id.ID{Value: "A-1"})
+		b.report(job, "done", ReportRecorded)
+
+		wantEqual(b, "kind", job.Kind, b.record().Kind)
+		wantEqual(b, "status", 0, b.record().Status)
+	})
+}
+
 func TestStatusAndKindShareOneField(t *testing.T) {
 	const smallestTag, largestTag id.KindTag = 1 << 11, 1<<13 - 1
 

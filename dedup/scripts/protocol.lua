@@ -16,7 +16,7 @@
 --     forget   the expected record
 --     hasten   the first claim (5 bytes) and the attempt (2) of a wait that may be shortened
 --     extend   token, retention, lease, longest work
---     finish   token, retention, the dead-id of the token
+--     finish   token, retention, the dead-id of the token, status
 --     read     none
 --     memo     retention, mode (0 read, 1 put, 2 replace), length of the expected text, that text, the new text
 --   The payload is binary, big endian: tokens have 16 bytes, fingerprints 6, dead-ids
@@ -146,11 +146,11 @@ local function operate()
 
   if operation == 'finish' then
     -- A reported success. It comes from outside, so the record must prove its token.
-    if kind ~= 'd' and not proves(found or '', string.sub(payload, 1, 16), string.sub(payload, 23)) then
+    if kind ~= 'd' and not proves(found or '', string.sub(payload, 1, 16), string.sub(payload, 23, 30)) then
       return reply('n', found or '')
     end
-    -- The record keeps its fingerprint. A report has no HTTP status.
-    operation, payload = 'succeed', string.sub(payload, 17, 22) .. string.sub(found, 7, 12) .. '\0\0'
+    -- The record keeps its fingerprint.
+    operation, payload = 'succeed', string.sub(payload, 17, 22) .. string.sub(found, 7, 12) .. string.sub(payload, 31, 32)
   end
 
   if operation == 'succeed' then

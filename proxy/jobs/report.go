@@ -109,6 +109,7 @@ func (t *Tracker) storeReport(ctx context.Context, report *Report) (dedup.Receip
 	cfg := t.opts.Queue
 	job := dedup.Job{
 		Attempt:   report.Attempt,
+		Kind:      t.kindOf(report.Attempt),
 		Silence:   cfg.Forward.Silence,
 		WorkMax:   cfg.Forward.WorkMax,
 		Retention: cfg.Dedup.Retention,
@@ -127,6 +128,17 @@ func (t *Tracker) storeReport(ctx context.Context, report *Report) (dedup.Receip
 			return t.opts.Decide(report.result(), record, now)
 		})
 	}
+}
+
+// kindOf returns the kind of a job's message, or 0 if this process does not know it.
+func (t *Tracker) kindOf(attempt dedup.Attempt) id.KindTag {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if job := t.jobs[attempt]; job != nil {
+		return job.kind
+	}
+	return 0
 }
 
 // httpStatusOf maps the store's verdict on a report to the status of the answer to the service.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/status"
@@ -95,7 +96,7 @@ func (t *Tracker) grantLocked() {
 
 // Begin turns the reserved slot into a job for the request of a granted claim, and writes the job to the job index.
 // Call it before the request, and Answered after it.
-func (s *Slot) Begin(messageID string, claim dedup.Claim) {
+func (s *Slot) Begin(messageID string, kind id.KindTag, claim dedup.Claim) {
 	s.attempt = claim.Lease.Attempt()
 	s.claimed = claim.Record
 	s.spent = true // so that Release does not free the slot
@@ -106,6 +107,7 @@ func (s *Slot) Begin(messageID string, claim dedup.Claim) {
 	t.jobs[s.attempt] = &trackedJob{
 		Job:     status.Job{ID: messageID, Since: time.Now().UTC(), Attempt: claim.Record.Attempts},
 		claimed: claim.Record,
+		kind:    kind,
 		row:     noRow,
 	}
 	t.mu.Unlock()

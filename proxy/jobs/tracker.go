@@ -89,6 +89,7 @@ type trackedJob struct {
 	status.Job
 
 	claimed    dedup.Record // the record when the job was claimed or found
+	kind       id.KindTag   // of its message; 0 if another process has sent the request
 	running    bool         // the service has accepted the job, or may have
 	unanswered bool         // its request has been counted as an unknown outcome
 	inherited  bool         // it comes from the previous process, and has not reported since

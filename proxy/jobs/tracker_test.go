@@ -39,7 +39,7 @@ func startJob(t *testing.T, tr *Tracker, answer forward.Outcome) dedup.Attempt {
 		t.Fatal(err)
 	}
 	slot := tr.TryReserve()
-	slot.Begin("a", claim)
+	slot.Begin("a", 0, claim)
 	slot.Answered(forward.Result{Outcome: answer})
 	slot.Release()
 	return claim.Lease.Attempt()

@@ -122,7 +122,7 @@ func (w *jobWork) post(abortCtx context.Context, m *message.Message, request *fo
 	h := w.handler
 	request.ReportURL = h.ReportBase + w.attempt.Claim.Lease.Attempt().Encode()
 
-	w.jobSlot.Begin(m.ID.Value, w.attempt.Claim)
+	w.jobSlot.Begin(m.ID.Value, m.Kind, w.attempt.Claim)
 	result := h.Service.Post(abortCtx, m, request)
 	w.jobSlot.Answered(result)
 

@@ -183,6 +183,9 @@ func TestAMessageKeepsItsKindOnEveryWayBack(t *testing.T) {
 		"an operator's done": {[]string{"FORWARD_ON_UNKNOWN=deadletter"}, []world.Reply{{Drop: true}}, func(s *topicShop) {
 			s.run("", "dead-letters done orders --all --yes")
 		}},
+		"a job's report": {acceptsJobs, []world.Reply{{Status: 202}}, func(s *topicShop) {
+			s.Job(messageID, 1).WantReport("done", 204)
+		}},
 		"the work queue": {acceptsJobs, []world.Reply{{Status: 202}, succeeded}, func(*topicShop) {
 			time.Sleep(time.Hour) // the job falls silent
 		}},
@@ -254,6 +257,29 @@ func TestAMessageKeepsItsKindInRejectMode(t *testing.T) {
 				})
 			}
 		}
+	}
+}
+
+func TestAnEventThatWaitsForTheJobOfAnotherIsKept(t *testing.T) {
+	for kind, routes := range eventRoutes {
+		runFanoutShop(t, kind, []string{world.LongWork}, func(s *topicShop) {
+			s.Handle(world.AcceptFirst)
+			s.Start("first")
+			for _, route := range []eventRoute{routes.paid, routes.shipped, routes.paid} {
+				s.sendBy(route, eventWithID(eventUUID))
+			}
+
+			job := s.Job(eventUUID, 1)
+			for range 30 { // long enough for several rounds through the work queue
+				job.WantReport("working", 204)
+				time.Sleep(30 * time.Second)
+			}
+			job.WantReport("done", 204)
+			time.Sleep(5 * time.Minute)
+
+			s.Want("requests", len(s.Requests()), 1)
+			s.WantFinished(eventUUID + " conflict")
+		})
 	}
 }
 

@@ -239,9 +239,13 @@ func TestWhichEventsAreStillSkipped(t *testing.T) {
 	}
 	order := orderEvent("A-1", "")
 
-	runTopicShop(t, "after a job", []string{idFromOrder, world.LongWork}, func(s *topicShop) {
+	runTopicShop(t, "after a job's report to another replica", []string{idFromOrder, world.LongWork}, func(s *topicShop) {
 		s.Handle(world.AcceptFirst)
-		wantSkipped(s, order, order, func() { s.Job("A-1", 1).WantReport("done", 204) })
+		wantSkipped(s, order, order, func() {
+			other := s.Start("second")
+			time.Sleep(time.Second)
+			s.Job("A-1", 1).Via(other).WantReport("done", 204)
+		})
 	})
 	runTopicShop(t, "conflicts are duplicates", []string{idFromOrder, "DEDUP_ON_CONFLICT=duplicate"}, func(s *topicShop) {
 		wantSkipped(s, order, order, func() {})
