@@ -13,9 +13,9 @@ import (
 // margin is how far the lease must exceed FORWARD_TIMEOUT.
 const margin = 5 * time.Second
 
-// RaiseOtherLimits follows the advice to raise FORWARD_TIMEOUT. It tells no one to set what follows that timeout by itself.
-const RaiseOtherLimits = "Keep any proxy's timeout five seconds above that, and also SHUTDOWN_GRACE and DEDUP_LEASE if you have set them. " +
-	"Let the supervisor wait for the longer shutdown."
+// RaiseOtherLimits follows the advice to raise FORWARD_TIMEOUT. The grace and the lease follow that timeout unless they are set.
+const RaiseOtherLimits = "Keep any proxy's timeout five seconds above that, " +
+	"and also SHUTDOWN_GRACE and DEDUP_LEASE if you have set them. Let the supervisor wait for the longer shutdown."
 
 // Load is what the queues of one replica can send to one address at once.
 type Load struct {

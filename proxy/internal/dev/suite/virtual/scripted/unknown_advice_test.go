@@ -119,6 +119,7 @@ func TestTheNoticeOfDeadLettersAdvisesOnTheCauseOfTheirUnknownOutcome(t *testing
 		ownTimeout   = "set FORWARD_TIMEOUT above"
 		anyAdvice    = "remove the cause"
 	)
+	timeLimit := world.Reply{Delay: 5 * time.Second, Status: http.StatusServiceUnavailable}
 	lateGateway := world.Reply{Delay: 30 * time.Second, Status: http.StatusGatewayTimeout}
 
 	for name, tc := range map[string]struct {
@@ -129,7 +130,7 @@ func TestTheNoticeOfDeadLettersAdvisesOnTheCauseOfTheirUnknownOutcome(t *testing
 		"a timeout":         {nil, world.Reply{Hang: true}, ownTimeout, proxyTimeout},
 		"a lost connection": {nil, world.Reply{Drop: true}, "a restart without a drain", workers},
 		"a late 504":        {nil, lateGateway, workers, ownTimeout},
-		"a late 503":        {nil, world.Reply{Delay: 5 * time.Second, Status: http.StatusServiceUnavailable}, "a time limit of its own", workers},
+		"a late 503":        {nil, timeLimit, "a time limit of its own", workers},
 		"a listed status": {
 			[]string{"FORWARD_STATUS_UNKNOWN=499-599"},
 			world.Reply{Status: http.StatusInternalServerError},
