@@ -57,6 +57,7 @@ func (m mix) settings() map[string]string {
 			env[prefix+"FORWARD_BATCH"], env[prefix+"PREFETCH"] = fmt.Sprint(m.batch), fmt.Sprint(max(2*m.batch, 40))
 		}
 		if m.isOrdered(queue) {
+			env[prefix+"FORWARD_ON_UNKNOWN"] = string(queueOf(queue).Policy) // ORDERING refuses the default
 			env[prefix+"ORDERING"] = "key:correlation-id"
 			env[prefix+"PREFETCH"], env[prefix+"FORWARD_CONCURRENCY"] = "200", "36" // one replica does the work of all
 		}

@@ -23,9 +23,9 @@ const (
 	busyFirst          // 503 with Retry-After
 	rejects            // 400
 	closesFirst        // the work is done, and the connection closed, half of the time after a word that is no answer
-	resetsFirst        // the work is done, and the connection reset
+	resetsFirst        // the work is done, and the connection reset; under the defaults, Apache may answer 500 instead
 	silentFirst        // the work is done, and there is no answer
-	hangsFirst         // neither work nor answer
+	hangsFirst         // neither work nor answer; under the defaults, an error may come with 200 instead
 	lateFirst          // the work is done, and answered, when the caller is gone
 	alwaysFails        // 500
 	numberOfManners
@@ -80,6 +80,7 @@ func (m manner) action(id check.ID, number int) testkit.Action {
 	quick := time.Duration(draw.IntN(60)) * time.Millisecond
 	done := testkit.Action{Delay: quick, Works: true, Status: http.StatusNoContent}
 	first := number == 1
+	misleads := keepsDefaults(id.Queue) && chance(id.Value, "misleads").IntN(2) == 0
 	switch {
 	case m == slow:
 		done.Delay = time.Duration(100+draw.IntN(1400)) * time.Millisecond
@@ -94,10 +95,14 @@ func (m manner) action(id check.ID, number int) testkit.Action {
 		if draw.IntN(2) == 0 {
 			done.Raw = []byte(echo + "\r\n")
 		}
+	case m == resetsFirst && first && misleads:
+		done.Raw = testkit.RawAnswer(http.StatusInternalServerError, "text/html", testkit.DeadWorkerPage)
 	case m == resetsFirst && first:
 		done.Reset = true
 	case m == silentFirst && first:
 		done.Hang = true
+	case m == hangsFirst && first && misleads:
+		return testkit.Action{Delay: quick, Raw: testkit.RawAnswer(http.StatusOK, "application/json", `{"error":`+echo+`}`)}
 	case m == hangsFirst && first:
 		return testkit.Action{Hang: true}
 	case m == lateFirst && first:
@@ -136,8 +141,10 @@ func (s *service) behave(r testkit.Received) testkit.Action {
 	if r.Number == 1 {
 		s.see(r.Queue)
 	}
+
+	id := check.ID{Queue: r.Queue, Value: r.Key}
 	if s.hidden.Load() {
-		return strangersAction()
+		return strangersAction(id)
 	}
 
 	admitted := s.sessions.admit(r.Header)
@@ -145,7 +152,6 @@ func (s *service) behave(r testkit.Received) testkit.Action {
 		return testkit.Action{Status: http.StatusUnauthorized, Body: []byte(r.Header.Get(sessionHeader))}
 	}
 
-	id := check.ID{Queue: r.Queue, Value: r.Key}
 	action := mannerOf(id).action(id, r.Number)
 	if isJob(id) {
 		var plan jobPlan

@@ -8,7 +8,8 @@ import (
 	"rabbitonce/proxy/internal/dev/suite/faults/check"
 )
 
-// Times are short, so that a run comes to every edge often; their order is that of the defaults.
+// Times are short, so that a run comes to every edge often. As with the derived defaults, lease and grace outlast the timeout.
+// They cannot be left to those: a derived lease has at least 30 seconds, which no fault of a round would outlast.
 const (
 	timeout   = 2 * time.Second // FORWARD_TIMEOUT
 	lease     = 3 * time.Second // DEDUP_LEASE
@@ -61,10 +62,9 @@ func environment(name, brokerURL, storeURL, serviceAddr string) map[string]strin
 		"RABBITMQ_USERNAME": brokerUser, "RABBITMQ_PASSWORD": brokerPassword, "REDIS_USERNAME": "default", "REDIS_PASSWORD": storePassword,
 		"FORWARD_URL": "http://" + urlUser + ":" + urlPassword + "@" + serviceAddr + "/work", "FORWARD_HEADERS": processHeader + ": " + name + "\nX-Api-Key: " + apiKey,
 		"FORWARD_TIMEOUT": timeout.String(), "FORWARD_CONCURRENCY": "12", "PREFETCH": "40",
-		"FORWARD_UNKNOWN_MAX": fmt.Sprint(unlimited), "DEDUP_LEASE": lease.String(), "DEDUP_RETENTION": retention.String(),
+		"DEDUP_LEASE": lease.String(), "DEDUP_RETENTION": retention.String(),
 		"RETRY_BACKOFF": ladder, "RETRY_HOLD": hold.String(), "RETRY_MAX_ATTEMPTS": fmt.Sprint(unlimited), "SHUTDOWN_GRACE": grace.String(),
-		"FORWARD_STATUS_DONE": "204",
-		"LOG_LEVEL":           logLevel(name),
+		"LOG_LEVEL": logLevel(name),
 		// Under faults many messages fail in a row. The brake would pause for minutes here, and has its own tests.
 		"FORWARD_BRAKE_AFTER": "0",
 	}
@@ -75,11 +75,27 @@ func environment(name, brokerURL, storeURL, serviceAddr string) map[string]strin
 		env["GOMAXPROCS"] = "4"
 	}
 	set := func(queue, setting, value string) { env["QUEUE_"+queue+"_"+setting] = value }
-	set("DEADLETTER", "FORWARD_ON_UNKNOWN", string(check.DeadLetter))
-	set("LOOKUP", "FORWARD_ON_UNKNOWN", string(check.Lookup))
 	set("LOOKUP", "FORWARD_LOOKUP_URL", "http://"+serviceAddr+"/done/{id}")
 	set("EXHAUST", "RETRY_MAX_ATTEMPTS", fmt.Sprint(exhausted))
+
+	for _, queue := range queueNames {
+		if !keepsDefaults(queue) {
+			namePolicy(env, queue)
+		}
+	}
 	return env
+}
+
+// keepsDefaults reports whether a queue leaves it to the defaults what counts as a success, and what follows an unknown outcome.
+func keepsDefaults(queue string) bool { return queueOf(queue).Policy == check.DeadLetter }
+
+// namePolicy sets a queue's policy, and lets only 204 count.
+func namePolicy(env map[string]string, queue string) {
+	prefix := "QUEUE_" + strings.ToUpper(queue) + "_FORWARD_"
+
+	env[prefix+"ON_UNKNOWN"] = string(queueOf(queue).Policy)
+	env[prefix+"UNKNOWN_MAX"] = fmt.Sprint(unlimited)
+	env[prefix+"STATUS_DONE"] = "204"
 }
 
 // jobEnvironment adds the queues with long work to environment.
@@ -88,7 +104,9 @@ func jobEnvironment(serviceAddr, sidecarAddr string) map[string]string {
 	for _, queue := range jobQueueNames {
 		prefix, policy := "QUEUE_"+strings.ToUpper(queue)+"_FORWARD_", queueOf(queue).Policy
 		env[prefix+"WORK_MAX"], env[prefix+"SILENCE"], env[prefix+"WORK_CONCURRENCY"] = "10m", silence.String(), "40"
-		env[prefix+"ON_UNKNOWN"] = string(policy)
+		if !keepsDefaults(queue) {
+			namePolicy(env, queue)
+		}
 		if policy == check.Lookup {
 			env[prefix+"LOOKUP_URL"] = "http://" + serviceAddr + "/done/{id}"
 		}

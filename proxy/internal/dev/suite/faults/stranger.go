@@ -1,13 +1,13 @@
 package faults
 
 import (
-	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
 	"time"
 
 	"rabbitonce/proxy/internal/dev/kit/testkit"
+	"rabbitonce/proxy/internal/dev/suite/faults/check"
 )
 
 // strangerFault puts a login page before the service. It answers every POST, lookup and health probe with 200, and does no work.
@@ -25,9 +25,13 @@ func strangerAnswers(s *stage, _ *replica, draw *rand.Rand) error {
 
 // strangersAction answers a POST, or a whole batch. The journal records raw bytes as no answer of the service, so the checker
 // demands all that it does after an unknown outcome.
-func strangersAction() testkit.Action {
-	const head = "HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nConnection: close\r\nContent-Length: %d\r\n\r\n"
-	return testkit.Action{Raw: fmt.Appendf(nil, head+loginPage, len(loginPage))}
+//
+// Where only 204 counts, half of the answers look like a success in all but their status.
+func strangersAction(id check.ID) testkit.Action {
+	if !keepsDefaults(id.Queue) && chance(id.Value, "stranger").IntN(2) == 0 {
+		return testkit.Action{Raw: testkit.RawAnswer(http.StatusOK, "text/plain", "OK")}
+	}
+	return testkit.Action{Raw: testkit.RawAnswer(http.StatusOK, "text/html", loginPage)}
 }
 
 func serveLoginPage(w http.ResponseWriter) {
