@@ -66,14 +66,13 @@ func (s *schedule) drawAppSettings(r *rand.Rand) {
 	s.set("FORWARD_RATE", app.rate)
 	s.set("ORDERING", app.ordering)
 	s.set("FORWARD_TIMEOUT", s.timeout)
-	s.set("DEDUP_LEASE", s.lease)
 	s.set("FORWARD_CONCURRENCY", pick(r, 1, 2, 4, 4))
 	if r.IntN(3) > 0 {
 		s.set("RETRY_BACKOFF", "1s,5s,30s")
 	}
 
 	s.drawResolver(r)
-	s.set("FORWARD_ON_UNKNOWN", s.policy)
+	s.setAppPolicy()
 	s.environ = append(s.environ, app.api.settings...)
 
 	if app.healthBySearch {
@@ -87,7 +86,20 @@ func (s *schedule) drawAppSettings(r *rand.Rand) {
 	s.drawAccess(r)
 }
 
-// setStatuses follows the guide: 400 is a rejection, unless a gateway gives up with it.
+// setAppPolicy leaves deadletter and its lease to the defaults, unless ORDERING demands a choice.
+func (s *schedule) setAppPolicy() {
+	if s.policy == judge.DeadLetter && s.app.ordering == "none" {
+		s.environ = append(s.environ, world.DefaultPolicy)
+		s.lease = defaultLease(s.timeout)
+		return
+	}
+
+	s.set("FORWARD_ON_UNKNOWN", s.policy)
+	s.set("DEDUP_LEASE", s.lease)
+}
+
+// setStatuses follows the guide: 400 is a rejection, unless a gateway gives up with it. A search doubts each 5xx that no
+// setting lists.
 func (s *schedule) setStatuses() {
 	unknown := "400,499-599"
 	rejections := s.app.api.rejections
@@ -95,6 +107,11 @@ func (s *schedule) setStatuses() {
 	if !s.app.hasGatewayWith400() {
 		unknown = "499-599"
 		rejections += ",400"
+	}
+
+	rejectsWith5xx := s.app.api.rejection.status >= http.StatusInternalServerError
+	if s.app.searches && !s.app.hasGatewayWith400() && !rejectsWith5xx {
+		unknown = ""
 	}
 
 	s.set("FORWARD_STATUS_UNKNOWN", unknown)
@@ -107,10 +124,10 @@ func (s *schedule) drawResolver(r *rand.Rand) {
 	s.policy = judge.Lookup
 	s.app.api = restAPI
 
-	switch r.IntN(12) {
-	case 0:
+	switch r.IntN(13) {
+	case 0, 1:
 		s.policy = judge.DeadLetter
-	case 1, 2, 3:
+	case 2, 3, 4:
 		s.set("FORWARD_LOOKUP_URL", appURL+"/lookup?id={id}")
 	default:
 		s.drawSearch(r)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"rabbitonce/forward"
-	judge "rabbitonce/proxy/internal/dev/suite/faults/check"
 )
 
 // TestBatchSimulation is TestSimulation with batches. Its schedules are longer, so there are fewer.
@@ -17,12 +16,8 @@ func TestBatchSimulation(t *testing.T) { runSchedules(t, drawWithBatches, featur
 
 // drawWithBatches adds bursts of messages to the schedule of a seed.
 func drawWithBatches(seed uint64) *schedule {
-	s, r := draw(seed), rand.New(rand.NewPCG(seed, 0xba7c4))
-	s.batches = true
-	if s.policy == judge.DeadLetter { // which batches refuse
-		s.policy = judge.Retry
-	}
-	s.environ = append(s.environ, fmt.Sprint("FORWARD_BATCH=", 2+r.IntN(7)), "PREFETCH=0", fmt.Sprint("FORWARD_ON_UNKNOWN=", s.policy),
+	s, r := drawSchedule(seed, true), rand.New(rand.NewPCG(seed, 0xba7c4))
+	s.environ = append(s.environ, fmt.Sprint("FORWARD_BATCH=", 2+r.IntN(7)), "PREFETCH=0",
 		fmt.Sprint("FORWARD_CONCURRENCY=", 1+r.IntN(2)), "FORWARD_RATE="+pick(r, "0", "4", "10")) // so that messages wait
 	for range 2 + r.IntN(3) {
 		burst := between(r, time.Second, 8*time.Second)

@@ -1,6 +1,7 @@
 // Package simulation runs the whole program in virtual time, in the surroundings of package world. It has only tests.
 //
-// TestSimulation runs several replicas under random faults and checks the guarantees: see `make simulate`.
+// TestSimulation runs several replicas under random faults and checks the guarantees, by default and with a chosen policy: see
+// `make simulate`.
 // TestBatchSimulation does so with FORWARD_BATCH.
 // TestApplicationSimulation does so with an application that has no inbox, and judges by its books. Its files begin with app_.
 // TestPlainConsumerSimulation plays each schedule to a plain consumer too, and compares. Its files begin with plain_.

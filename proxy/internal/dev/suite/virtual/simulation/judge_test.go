@@ -26,7 +26,7 @@ func (w *simulation) settle() {
 		last = max(last, f.at+f.span)
 	}
 	time.Sleep(last)
-	patience := simPatience
+	patience := max(simPatience, 30*w.schedule.timeout)
 	if w.schedule.braked {
 		patience = simPatienceBraked
 	}

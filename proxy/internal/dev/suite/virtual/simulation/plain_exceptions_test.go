@@ -127,7 +127,7 @@ func (c *contest) excuseWait(m *comparedMessage) exception {
 	}
 
 	switch {
-	case plan.mode != withDefaults:
+	case plan.mode != withDefaults && plan.mode != withRetry:
 		return cannotPassOver
 	case badAbove:
 		return outrankedByBad

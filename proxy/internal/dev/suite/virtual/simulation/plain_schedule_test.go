@@ -38,11 +38,12 @@ var troubles = []trouble{invalidRun, missingIDs, brokenConnections, brokenReleas
 
 func (t trouble) compared() string { return "messages compared under " + string(t) }
 
-// mode is how rabbitonce is set up. Apart from it, all settings have their defaults.
+// mode is how rabbitonce is set up. Apart from it, all settings have their defaults. The last three come with retry.
 type mode string
 
 const (
-	withDefaults mode = "defaults"
+	withDefaults mode = world.DefaultPolicy
+	withRetry    mode = "FORWARD_ON_UNKNOWN=retry"
 	withOrdering mode = byCustomer
 	withBatches  mode = "FORWARD_BATCH=10"
 	observing    mode = "DEDUP_MODE=observe"
@@ -106,7 +107,7 @@ func drawComparison(seed uint64) *schedule {
 	r := rand.New(rand.NewPCG(seed, 0x91a1))
 
 	c := &comparison{
-		mode:    pick(r, withDefaults, withDefaults, withDefaults, withOrdering, withBatches, observing),
+		mode:    pick(r, withDefaults, withDefaults, withRetry, withOrdering, withBatches, observing),
 		trouble: troubles[seed%uint64(len(troubles))],
 	}
 	c.drawQueue(r)
@@ -114,9 +115,7 @@ func drawComparison(seed uint64) *schedule {
 	slices.SortStableFunc(c.messages, func(a, b plannedMessage) int { return cmp.Compare(a.at, b.at) })
 
 	s := &schedule{seed: seed, replicas: pick(r, 1, 1, 2), comparison: c}
-	if c.mode != withDefaults {
-		s.environ = append(s.environ, string(c.mode))
-	}
+	s.environ = append(s.environ, string(c.mode))
 	if c.queue.source == byPolicy {
 		s.set("RABBITMQ_MANAGEMENT_URL", "http://"+world.ManagementAddress)
 	}

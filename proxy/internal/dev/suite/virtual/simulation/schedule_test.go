@@ -3,9 +3,11 @@ package simulation
 import (
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"time"
 
+	"rabbitonce/proxy/internal/dev/kit/testkit"
 	"rabbitonce/proxy/internal/dev/kit/world"
 	judge "rabbitonce/proxy/internal/dev/suite/faults/check"
 )
@@ -51,6 +53,7 @@ type simAnswer struct {
 	status     int
 	retryAfter int // seconds
 	body       string
+	raw        []byte // the whole of a misleading answer
 }
 
 type answerKind uint8
@@ -62,14 +65,26 @@ const (
 	answerGateway                   // work, and 502
 	answerNothing                   // work, and no answer
 	answerHang                      // neither work nor answer
-	answerKinds   = iota
+	answerKinds              = iota
+
+	// Only where the schedule doubts them.
+	answerLateError    answerKind = iota // work, and an error that comes too late to be the handler's word
+	answerDeadWorker                     // work, and Apache's page for 500
+	answerFalseSuccess                   // no work, and a 200 that looks like an error
 )
 
 // draw makes the schedule of a seed.
-func draw(seed uint64) *schedule {
+func draw(seed uint64) *schedule { return drawSchedule(seed, false) }
+
+func drawSchedule(seed uint64, batches bool) *schedule {
 	r := rand.New(rand.NewPCG(seed, 0x5eed))
 	s := &schedule{seed: seed, quorum: r.IntN(3) > 0, replicas: 1 + r.IntN(3), slowCommit: r.IntN(2) == 0, untrue: untrueNotices}
-	s.policy = pick(r, judge.Retry, judge.Retry, judge.DeadLetter, judge.Lookup)
+	s.batches = batches
+	s.policy = pick(r, judge.Retry, judge.Retry, judge.DeadLetter, judge.DeadLetter, judge.Lookup)
+	if batches && s.policy == judge.DeadLetter { // which batches refuse
+		s.policy = judge.Retry
+	}
+
 	s.timeout = pick(r, 1*time.Second, 2*time.Second, 5*time.Second, 10*time.Second)
 	s.lease = pick(r, 2*time.Second, 3*time.Second, 6*time.Second)
 	s.drawEnviron(r)
@@ -100,19 +115,45 @@ func (s *schedule) set(name string, value any) {
 
 func (s *schedule) drawEnviron(r *rand.Rand) {
 	concurrency := 1 + r.IntN(6)
-	s.set("DEDUP_LEASE", s.lease)
-	s.set("FORWARD_TIMEOUT", s.timeout)
+	s.drawTimes(r)
+	s.setPolicy()
 	s.set("FORWARD_CONCURRENCY", concurrency)
 	s.set("PREFETCH", concurrency*(1+r.IntN(5)))
-	s.set("FORWARD_ON_UNKNOWN", s.policy)
-	s.set("FORWARD_UNKNOWN_MAX", simMaxAttempts)
-	s.set("FORWARD_LOOKUP_URL", "http://"+world.ServiceAddress+"/lookup/{id}")
 	s.braked = r.IntN(4) == 0
 	s.set("FORWARD_BRAKE_AFTER", map[bool]int{true: 20, false: 0}[s.braked])
 	s.set("RETRY_MAX_ATTEMPTS", simMaxAttempts)
 	s.set("RETRY_BACKOFF", pick(r, "100ms", "200ms,1s", "100ms,500ms,3s", "1s,4s"))
 	s.set("RETRY_HOLD", pick(r, "300ms", "1s", "5s"))
-	s.set("SHUTDOWN_GRACE", pick(r, "1s", "3s", "25s"))
+}
+
+// drawTimes leaves lease and grace to their defaults in half of the schedules that have the default policy.
+func (s *schedule) drawTimes(r *rand.Rand) {
+	if s.policy == judge.DeadLetter && r.IntN(2) == 0 {
+		s.timeout = pick(r, s.timeout, 30*time.Second)
+		s.lease = defaultLease(s.timeout)
+	} else {
+		s.set("DEDUP_LEASE", s.lease)
+		s.set("SHUTDOWN_GRACE", pick(r, "1s", "3s", "25s"))
+	}
+
+	s.set("FORWARD_TIMEOUT", s.timeout)
+}
+
+// defaultLease is that of every policy but retry.
+func defaultLease(timeout time.Duration) time.Duration {
+	return max(30*time.Second, timeout+5*time.Second)
+}
+
+// setPolicy names no policy for deadletter, which is the default.
+func (s *schedule) setPolicy() {
+	if s.policy == judge.DeadLetter {
+		s.environ = append(s.environ, world.DefaultPolicy)
+		return
+	}
+
+	s.set("FORWARD_ON_UNKNOWN", s.policy)
+	s.set("FORWARD_UNKNOWN_MAX", simMaxAttempts)
+	s.set("FORWARD_LOOKUP_URL", "http://"+world.ServiceAddress+"/lookup/{id}")
 }
 
 func (s *schedule) drawMessage(r *rand.Rand, i int) simMessage {
@@ -122,7 +163,7 @@ func (s *schedule) drawMessage(r *rand.Rand, i int) simMessage {
 	}
 	slices.Sort(m.at)
 	work := func() time.Duration {
-		return between(r, 0, pick(r, time.Millisecond, 30*time.Millisecond, s.timeout/2))
+		return between(r, 0, pick(r, time.Millisecond, 30*time.Millisecond, min(s.timeout, slowRequest)/2))
 	}
 	switch kind := r.IntN(16); {
 	case kind == 0:
@@ -146,6 +187,11 @@ func (s *schedule) drawMessage(r *rand.Rand, i int) simMessage {
 
 // drawTrouble is an answer that does not end it.
 func (s *schedule) drawTrouble(r *rand.Rand, work time.Duration) simAnswer {
+	doubtsAnswers := s.policy != judge.Retry && !s.batches
+	if doubtsAnswers && r.IntN(3) == 0 {
+		return drawMisleading(r, work)
+	}
+
 	a := simAnswer{kind: answerKind(r.IntN(answerKinds)), work: work}
 	switch a.kind {
 	case answerStatus:
@@ -160,4 +206,24 @@ func (s *schedule) drawTrouble(r *rand.Rand, work time.Duration) simAnswer {
 		a.work = between(r, s.timeout, 3*s.timeout)
 	}
 	return a
+}
+
+// drawMisleading is an answer whose status says the opposite of what the service has done.
+func drawMisleading(r *rand.Rand, work time.Duration) simAnswer {
+	const timeLimit = 2 * time.Second // the shortest that is taken for one
+
+	late := func(after time.Duration, status int) simAnswer {
+		return simAnswer{kind: answerLateError, work: after + work, raw: testkit.RawAnswer(status, "text/plain", "gave up")}
+	}
+	prompt := func(kind answerKind, status int, contentType, body string) simAnswer {
+		return simAnswer{kind: kind, work: work, raw: testkit.RawAnswer(status, contentType, body)}
+	}
+
+	return pick(r,
+		late(timeLimit, http.StatusServiceUnavailable),
+		late(slowRequest, pick(r, http.StatusInternalServerError, http.StatusTooManyRequests)),
+		prompt(answerDeadWorker, http.StatusInternalServerError, "text/html", testkit.DeadWorkerPage),
+		prompt(answerFalseSuccess, http.StatusOK, "text/html", "<!DOCTYPE html><html><h1>Back soon</h1></html>"),
+		prompt(answerFalseSuccess, http.StatusOK, "application/json", `{"success":false}`),
+	)
 }

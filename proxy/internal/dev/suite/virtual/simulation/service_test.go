@@ -205,6 +205,8 @@ func (s *simService) handle(conn net.Conn, messages []testkit.Received) bool {
 	case answerGateway:
 		respond(conn, http.StatusBadGateway, 0, "")
 		return true
+	case answerLateError, answerDeadWorker, answerFalseSuccess:
+		_, _ = conn.Write(answer.raw) //nolint:errcheck // the replica may be gone
 	case answerBroken:
 		_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhalf")
 	case answerNothing:
@@ -217,10 +219,16 @@ func (s *simService) handle(conn net.Conn, messages []testkit.Received) bool {
 }
 
 func (a *simAnswer) works() bool {
-	return a.kind != answerHang && (a.kind != answerStatus || a.status == http.StatusOK)
+	switch a.kind {
+	case answerHang, answerFalseSuccess:
+		return false
+	case answerStatus:
+		return a.status == http.StatusOK
+	}
+	return true
 }
 
-// said is the status of a whole answer; 0: there is none.
+// said is the status of a whole answer; 0: there is none, or it misleads.
 func (a *simAnswer) said() int {
 	switch a.kind {
 	case answerStatus:
