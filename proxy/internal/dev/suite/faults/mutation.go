@@ -52,6 +52,16 @@ func mutations() []mutation {
 			rules: []check.Rule{check.Lost},
 		},
 		{
+			name:  "false success accepted",
+			edits: []edit{{"forward/falsesuccess.go", "return answer.Sign()", "return falsesuccess.None"}},
+			kinds: []string{strangerFault}, rules: []check.Rule{check.Lost},
+		},
+		{
+			name:  "resend by default",
+			edits: []edit{{"forward/config.go", "FORWARD_ON_UNKNOWN, default=deadletter", "FORWARD_ON_UNKNOWN, default=retry"}},
+			kinds: []string{service}, rules: []check.Rule{check.SecondPost},
+		},
+		{
 			name: "release without owner check",
 			edits: []edit{{
 				"dedup/scripts/protocol.lua", "if token_found ~= token or not found then",
