@@ -37,6 +37,9 @@ func (r *Recorder) deadLetter(reason dedup.Reason, result *forward.Result) messa
 	deadLetter.NotFound = a.lookup.searchedInVain(reason)
 
 	if err := d.Records.markDead(a.AbortCtx, a.Claim.Lease, reason, deadLetter.DeadID, outcomeUnknown); err != nil {
+		if outcomeUnknown { // the store may have lost the record, and the next claim would then be that of a new ID
+			a.Message.InDoubt = true
+		}
 		return r.afterFailedWrite(err)
 	}
 	return d.DeadLetters.Publish(a.DrainCtx, a.Message, deadLetter)

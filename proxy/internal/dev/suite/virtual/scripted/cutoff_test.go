@@ -1,6 +1,7 @@
 package scripted
 
 import (
+	"net/http"
 	"testing"
 	"time"
 
@@ -51,4 +52,24 @@ func TestByDefaultALostRecordDoesNotEndADoubt(t *testing.T) {
 		w.WantFinished("a unknown-outcome")
 		w.WantRecord("a", dedup.StateDead)
 	})
+}
+
+func TestByDefaultARecordThatIsLostDuringARequestCausesNoRepeat(t *testing.T) {
+	for name, reply := range map[string]world.Reply{
+		"the answer is a 502":     {Status: http.StatusBadGateway, Delay: 3 * time.Second},
+		"the lost lease cuts off": {Delay: 50 * time.Second},
+	} {
+		world.RunCase(t, name, world.Options{Environ: []string{world.DefaultPolicy}}, func(_ *testing.T, w *world.World) {
+			w.Script("a", reply)
+			r := w.Start("first")
+
+			w.Publish("a")
+			time.Sleep(time.Second)
+			r.WantAdmin("DELETE /queues/orders/messages/a?force=true", http.StatusOK)
+			time.Sleep(10 * time.Minute)
+
+			w.Want("requests", len(w.Requests()), 1)
+			w.WantFinished("a unknown-outcome")
+		})
+	}
 }
