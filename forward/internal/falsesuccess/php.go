@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/http"
+	"regexp"
 
 	"rabbitonce/forward/internal/fastcgi"
 )
@@ -20,9 +21,19 @@ func BeforeSourceCode(body []byte) (before []byte, found bool) {
 		return body, false
 	}
 
-	before, _, found = bytes.Cut(body, []byte("<?php"))
-	return before, found
+	if !bytes.Contains(body, []byte("<?")) { // spares a success the expression
+		return body, false
+	}
+
+	tag := laterPHPTag.FindIndex(body)
+	if tag == nil {
+		return body, false
+	}
+	return body[:tag[0]], true
 }
+
+// laterPHPTag matches PHP's long and short opening tags, but no processing instruction of XML.
+var laterPHPTag = regexp.MustCompile(`<\?((?i:php)|[\s=$/#])`)
 
 // startsWithPHPTag also knows the short tags, which PHP sends as text unless short_open_tag is on.
 func startsWithPHPTag(text []byte) bool {

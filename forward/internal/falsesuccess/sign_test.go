@@ -169,3 +169,16 @@ func TestAnOrdinarySuccessAllocatesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestSourceCodeBeginsAtAnyOfPHPsTags(t *testing.T) {
+	for tag, isSource := range map[string]bool{
+		"<?php $a": true, "<?PHP $a": true, "<? $a": true, "<?\n$a": true, "<?=$a": true, "<?$a": true,
+		"<?xml-stylesheet": false, "<?mso-application": false,
+	} {
+		before, found := BeforeSourceCode([]byte("<p>" + tag))
+
+		if found != isSource || found && string(before) != "<p>" {
+			t.Errorf("%q: found is %t after %q, want %t", tag, found, before, isSource)
+		}
+	}
+}
