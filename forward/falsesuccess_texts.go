@@ -35,13 +35,13 @@ func (c *Config) describeSign(sign falsesuccess.Sign) *FalseSuccess {
 		f.Remedy = c.ifWorkIsDone(textInLocation) + ". Otherwise renew the login in FORWARD_HEADERS, or set FORWARD_LOGIN_URL"
 	case falsesuccess.ErrorBody:
 		f.Problem = "the body of the answer reports an error"
-		f.Remedy = "If the service never reports its own errors with a 2xx, set FORWARD_STATUS_DONE=200-299. " +
+		f.Remedy = "If the service never reports its own errors with a 2xx, set " + c.allSuccesses() + ". " +
 			"Otherwise repair what the response shows. " +
 			"Only if such an error never follows saved work, set FORWARD_FAIL_TEXT to a text that only errors have, which retries them"
 	case falsesuccess.EmptyFromProxy:
 		f.Problem = "the answer is an empty 200 that seems to be Caddy's own"
 		f.Remedy = "Check that a route of Caddy matches the host and path of FORWARD_URL. " +
-			"If the service did the work, let it answer 204, or set FORWARD_STATUS_DONE=200-299, with which Caddy's own 200 counts too"
+			"If the service did the work, let it answer 204, or set " + c.allSuccesses() + ", with which Caddy's own 200 counts too"
 	}
 	return f
 }
@@ -52,4 +52,12 @@ func (c *Config) ifWorkIsDone(doneText string) string {
 		return "If the service did the work, let it answer 204 after its commit"
 	}
 	return "If the service did the work, set FORWARD_DONE_TEXT to " + doneText
+}
+
+// allSuccesses returns the setting that lists every success. It leaves out the 202 that can accept a job.
+func (c *Config) allSuccesses() string {
+	if c.LongWork() {
+		return "FORWARD_STATUS_DONE=200,201,204"
+	}
+	return "FORWARD_STATUS_DONE=200-299"
 }
