@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"rabbitonce/dedup"
 	"rabbitonce/forward"
 )
 
@@ -42,7 +43,7 @@ func (c *Config) notePolicies() {
 	queuesByNote := map[string][]string{}
 
 	for _, q := range c.Queues {
-		note := q.describePolicy()
+		note := q.describePolicy() + c.describeUnguardedCrash(&q)
 		notes = appendOnce(notes, note)
 		queuesByNote[note] = append(queuesByNote[note], q.Name)
 	}
@@ -66,6 +67,26 @@ func (q *Queue) describePolicy() string {
 		return fmt.Sprintf("%sa message is sent again only if its work is not found (FORWARD_ON_UNKNOWN=%s)", unknown, policy)
 	default:
 		return fmt.Sprintf("%sa message becomes a dead letter and is not sent again (FORWARD_ON_UNKNOWN=%s)", unknown, policy)
+	}
+}
+
+// describeUnguardedCrash returns a sentence to append if no record keeps a request from being repeated after a crash.
+func (c *Config) describeUnguardedCrash(q *Queue) string {
+	const despite = ". A crash can still repeat a request, because of "
+
+	switch {
+	case q.Forward.OnUnknown == forward.UnknownRetry && q.Forward.UnknownMax > 0:
+		return ""
+	case q.Dedup.Mode == dedup.ModeObserve:
+		return despite + "DEDUP_MODE=observe"
+	case c.Dedup.Store == dedup.StoreMemory:
+		return despite + "DEDUP_STORE=memory"
+	case q.Dedup.OnMissingID == dedup.MissingForward:
+		return despite + "DEDUP_ON_MISSING_ID=forward"
+	case c.Dedup.OnStoreDown == dedup.StoreDownForward:
+		return despite + "DEDUP_ON_STORE_DOWN=forward"
+	default:
+		return ""
 	}
 }
 

@@ -61,3 +61,11 @@ func TestANoteSaysWhichPolicyHolds(t *testing.T) {
 	must.Contain(t, cfg.Notes[0], "queues a, b, c, d, e and 2 more: ", "FORWARD_ON_UNKNOWN=deadletter, the default")
 	must.Contain(t, cfg.Notes[1], "queue mails: ", "FORWARD_ON_UNKNOWN=retry")
 }
+
+func TestTheNoteOnThePolicyPromisesNothingThatNeedsARecord(t *testing.T) {
+	for _, setting := range []string{"DEDUP_MODE=observe", "DEDUP_STORE=memory", "DEDUP_ON_MISSING_ID=forward", "DEDUP_ON_STORE_DOWN=forward"} {
+		must.Contain(t, strings.Join(configtest.Load(t, envOf(setting)).Notes, "\n"), "can still repeat a request, because of "+setting)
+	}
+
+	must.Omit(t, strings.Join(configtest.Load(t, envOf("")).Notes, "\n"), "can still repeat")
+}
