@@ -21,7 +21,7 @@ func locate(q config.Queue, record dedup.Record, now time.Time) string {
 	case dedup.StateDone:
 		return "acknowledged, so in no queue. Until the record expires, a duplicate is acknowledged without a request"
 	case dedup.StateDead:
-		return locateDead(q, record)
+		return locateDead(q, record, now)
 	case dedup.StateProcessing:
 		if q.Forward.LongWork() {
 			return locateJob(q, record, now)
@@ -30,7 +30,7 @@ func locate(q config.Queue, record dedup.Record, now time.Time) string {
 	}
 
 	// The message waits for a retry.
-	if now.Before(record.NotBefore) {
+	if now.Before(record.NotBefore) && q.DeadLetterMode != config.DeadLetterByReject {
 		return locateWaiting(q) + ". It is claimed again when it is due"
 	}
 
@@ -106,7 +106,7 @@ func locateWaiting(q config.Queue) string {
 
 // locateDead explains where a dead-lettered message is. After an unknown outcome the record is kept, so the text then
 // also says how the record restricts a retry.
-func locateDead(q config.Queue, record dedup.Record) string {
+func locateDead(q config.Queue, record dedup.Record, now time.Time) string {
 	var where, restriction string
 	if q.DeadLetterMode == config.DeadLetterByReject { // a rejected message cannot carry its dead-id
 		where = "rejected, or about to be: routed by " + deadLetterLocation(q) + ", or dropped if there is none"
@@ -114,6 +114,10 @@ func locateDead(q config.Queue, record dedup.Record) string {
 	} else {
 		where = fmt.Sprintf("in %s with x-rabbitonce-dead-id %s, or on its way there", q.DeadLetterQueue, record.DeadID)
 		restriction = ", unless it was deleted. Only that dead letter can be retried: a duplicate becomes a dead letter too"
+	}
+
+	if now.Before(record.NotBefore) && q.DeadLetterMode != config.DeadLetterByReject {
+		restriction += ". If you have retried it already, it waits until the last request's timeout has passed, and is then sent"
 	}
 
 	if record.EverUnknown {

@@ -20,8 +20,9 @@ const DeadLetterRemedy remedy.Text = "`rabbitonce console` shows them by cause i
 	"In a terminal, `rabbitonce dead-letters QUEUE` does that. " +
 	"Decide about each one with the reason unknown-outcome, because a retry can repeat its work. " +
 	failure.LookInTheService +
-	" If it is there, run `rabbitonce dead-letters done QUEUE --id ID --reason unknown-outcome`. " +
-	"If it is missing, run `rabbitonce dead-letters retry QUEUE --id ID --reason unknown-outcome`."
+	" `rabbitonce dead-letters list QUEUE --reason unknown-outcome` shows the NAME of each. " +
+	"If the work is there, run `rabbitonce dead-letters done QUEUE NAME`. " +
+	"If it is missing, run `rabbitonce dead-letters retry QUEUE NAME`."
 
 const rejectModeEffect = "The broker sent them to the queue's dead-letter exchange (DEADLETTER_MODE=reject). " +
 	"If it could not route them to a queue, it has dropped them."

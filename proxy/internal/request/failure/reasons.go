@@ -4,12 +4,13 @@ import (
 	"cmp"
 )
 
-// LookInTheService is the first step with a dead letter whose outcome is unknown. A request can outlive its timeout, so
-// an early look may miss work that is saved later.
-const LookInTheService = "Let the service finish its running requests, and then look there for the message's work."
+// LookInTheService is the first step with a dead letter whose outcome is unknown. A request can outlive its timeout, and
+// a commit even the service's process, so an early look may miss work that is saved later.
+const LookInTheService = "Wait until neither the service nor its database can still be working on the request, " +
+	"which can outlast a timeout or a crash. Then look in the service for the message's work."
 
 // CheckTheService is the same step, as a clause that "If so" can follow.
-const CheckTheService = "check whether the service processed the message, once it has finished its running requests"
+const CheckTheService = "check whether the service processed the message, once neither it nor its database can still be working on it"
 
 // reasonTexts say what happened, and what helps, for each of republish.RedriveReasons.
 var reasonTexts = map[string]string{
