@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"rabbitonce/forward/internal/falsesuccess"
+	"rabbitonce/forward/proxies"
 )
 
 // A failure or a deferral is sent again without a question, so it must be the service's prompt word that nothing was done.
-// Time limits and web servers also answer with errors, while the work goes on or after it was saved. Such an error is an
-// unknown outcome, except under the policy retry, where a repeat is harmless.
+// Time limits and web servers also answer with errors, while the work goes on or after it was saved, and a form redirects
+// after a success. Such an error is an unknown outcome, except under the policy retry, where a repeat is harmless.
 
 const (
 	// SlowRequest is the time after which an error probably comes from a time limit, whatever its status.
@@ -25,6 +28,9 @@ var (
 	ErrLateDeferral = fmt.Errorf("%w", ErrLateError)
 	// ErrStock500 is wrapped by Result.Err when a 500 counts as unknown because it is a web server's own page.
 	ErrStock500 = errors.New("the web server sends this 500 also if the service dies during the request")
+	// ErrFormRedirect is Result.Err when a redirect counts as unknown because it may report a success.
+	ErrFormRedirect = errors.New("a form also redirects after it has saved. If the service did the work, " +
+		"set FORWARD_STATUS_DONE to this status, and FORWARD_DONE_TEXT to a part of the Location that only a success has")
 )
 
 // doubtError makes a failure or deferral Unknown, unless it proves that the work was not done.
@@ -63,14 +69,23 @@ func (c *Config) doubtOfError(result *Result) error {
 		return late
 	case isListed && listedAs == result.Outcome:
 		return nil
-	case is503 && result.Origin == FromProxy: // this page says that the request was not passed on
+	case is503 && result.Origin == FromProxy && proxies.MeansNotPassedOn(result.Excerpt):
 		return nil
+	case c.mayBeFormRedirect(result):
+		return ErrFormRedirect
 	case result.Status == http.StatusInternalServerError && result.Origin == FromProxy:
 		return ErrStock500
 	case isSlow, is503 && result.RetryAfter == 0 && result.Elapsed >= late503:
 		return late
 	}
 	return nil
+}
+
+// mayBeFormRedirect reports whether an answer may be how a form reports its success. The other redirects ask for the request
+// to be sent elsewhere, and an operator who has set FORWARD_STATUS_DONE has said what a success is.
+func (c *Config) mayBeFormRedirect(result *Result) bool {
+	followsPost := result.Status == http.StatusFound || result.Status == http.StatusSeeOther
+	return followsPost && len(c.StatusDone) == 0 && !falsesuccess.IsLoginLocation(result.Location)
 }
 
 // searchesAfter reports whether a search follows a status that no setting lists, however promptly it comes. An exception can

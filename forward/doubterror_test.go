@@ -14,6 +14,8 @@ func TestOnlyAPromptErrorOfTheServiceProvesThatNothingWasDone(t *testing.T) {
 	const (
 		apache500 = "<html><head>\n<title>500 Internal Server Error</title>\n</head><body>\n<h1>Internal Server Error</h1>"
 		haproxy   = "<html><body><h1>503 Service Unavailable</h1>\nNo server is available to handle this request."
+		nginx503  = "<center><h1>503 Service Temporarily Unavailable</h1></center>\r\n<hr><center>nginx</center>"
+		toOrder   = "Location: /orders/17\r\n"
 		almost    = -time.Millisecond
 	)
 
@@ -59,6 +61,15 @@ func TestOnlyAPromptErrorOfTheServiceProvesThatNothingWasDone(t *testing.T) {
 		"a 503 with Retry-After":       {after: 9 * time.Second, status: 503, header: "Retry-After: 5\r\n", want: Defer},
 		"a late 503 with Retry-After":  {after: 12 * time.Second, status: 503, header: "Retry-After: 5\r\n", want: Unknown, cause: ErrLateError},
 		"a proxy without a backend":    {after: 30 * time.Second, status: 503, body: haproxy, want: Defer},
+		"Envoy, not connected":         {after: 5 * time.Second, status: 503, body: "no healthy upstream", want: Defer},
+		"a prompt 503 of nginx":        {status: 503, body: nginx503, want: Defer},
+		"nginx's 503 for a timeout":    {after: 30 * time.Second, status: 503, body: nginx503, want: Unknown, cause: ErrLateDeferral},
+		"a form's 303":                 {status: 303, header: toOrder, want: Unknown, cause: ErrFormRedirect},
+		"a form's 302":                 {status: 302, header: toOrder, want: Unknown, cause: ErrFormRedirect},
+		"a redirect to a login":        {status: 302, header: "Location: /login?next=/orders\r\n", want: Fail},
+		"a redirect of the request":    {status: 308, header: toOrder, want: Fail},
+		"a 302 that is no success":     {change: failText, status: 302, header: toOrder, want: Fail},
+		"a 302 under retry":            {change: policy(UnknownRetry), status: 302, header: toOrder, want: Fail},
 		"a late rejection":             {after: 30 * time.Second, status: 422, want: Reject},
 		"a late success":               {after: 30 * time.Second, status: 200, want: Done},
 		"a late Delivery-Action":       {after: 30 * time.Second, status: 503, header: "Delivery-Action: defer\r\n", want: Defer},

@@ -67,6 +67,12 @@ func IsAmbiguous503(status int, body []byte) bool {
 	})
 }
 
+// MeansNotPassedOn reports whether a page for 503 that is not ambiguous proves that the service got no request, even if it
+// came late. That of nginx does not: it is late only where the configuration turns a timeout into a 503.
+func MeansNotPassedOn(body []byte) bool {
+	return slices.ContainsFunc(knownProxies, func(p proxy) bool { return p.awaitsBackend && matches(p.stockPage, body) })
+}
+
 // NeedsKnownMethod reports whether a probe through the named proxy must use a standard HTTP method. Such a proxy does
 // not treat an invented method like a POST, so its answer would not show an outage.
 func NeedsKnownMethod(name string) bool {

@@ -17,6 +17,7 @@ type proxy struct {
 	ambiguous503   *regexp.Regexp // a 503 that it also sends after it has passed the request on
 	neverConnected *regexp.Regexp // the exceptions to ambiguous503
 
+	awaitsBackend    bool // it waits for a free or reachable service, and answers 503 if it then has sent nothing
 	knownMethodsOnly bool // it does not treat an invented method like a POST
 	sendsEmpty200    bool // it can answer an empty 200 without the service
 }
@@ -41,12 +42,14 @@ var knownProxies = []proxy{
 		// After Envoy's own retries the text differs, because an earlier try may have arrived.
 		neverConnected: regexp.MustCompile(
 			`before headers\. reset reason: ((local |remote )?connection (failure|timeout)|overflow)`),
+		awaitsBackend: true,
 		// https://github.com/envoyproxy/envoy/issues/18819
 		knownMethodsOnly: true,
 	},
 	{
-		name:      "HAProxy",
-		stockPage: regexp.MustCompile(`<html><body><h1>\d{3} [^<]*</h1>\n`),
+		name:          "HAProxy",
+		stockPage:     regexp.MustCompile(`<html><body><h1>\d{3} [^<]*</h1>\n`),
+		awaitsBackend: true,
 	},
 	{
 		name: "Traefik",

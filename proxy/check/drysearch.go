@@ -160,7 +160,7 @@ func (d drySearch) uncountedRemedy(result forward.Result) string {
 		return "set " + setup.DoneText(result)
 	case errors.Is(result.Err, forward.ErrFailText):
 		return "set FORWARD_FAIL_TEXT to a text that no success has"
-	case result.Err == nil && result.Status < http.StatusBadRequest:
+	case result.Err == nil && result.Status < http.StatusBadRequest, errors.Is(result.Err, forward.ErrFormRedirect):
 		return "set " + setup.SuccessSettings(result)
 	case result.Outcome == forward.Unknown:
 		return "read in the service's log why it fails after its work"

@@ -62,7 +62,7 @@ func (a *Answer) Sign() Sign {
 	}
 
 	switch {
-	case a.Status/100 == 3 && loginLocation.Match(a.headerValue("Location")):
+	case a.Status/100 == 3 && IsLoginLocation(string(a.headerValue("Location"))):
 		return LoginRedirect
 	case a.Status/100 != 2: // a success by the user's choice, such as 409 with the framework's error page
 		return None
@@ -85,6 +85,9 @@ func (a *Answer) Sign() Sign {
 
 // loginLocation matches a URL with a word for a login before its query. /authors/ and /blogindex have none.
 var loginLocation = regexp.MustCompile(`(?i)^[^?#]*(\b|_)(log[-_]?[io]n|sign[-_]?in|sso|o?auth2?|authorize|sessions?/new)(\b|_)`)
+
+// IsLoginLocation reports whether a redirect seems to lead to a login.
+func IsLoginLocation(location string) bool { return loginLocation.MatchString(location) }
 
 // isEmptyFromProxy reports whether the answer is an empty 200 that a proxy seems to have sent without the service.
 func (a *Answer) isEmptyFromProxy() bool {

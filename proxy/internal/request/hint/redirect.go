@@ -30,7 +30,7 @@ func (s Setup) forRedirect(result forward.Result) string {
 	}
 
 	if result.Status == http.StatusFound || result.Status == http.StatusSeeOther {
-		facts += "a form may redirect after its work, which each retry then repeats. " +
+		facts += "a form may redirect after its work, which a retry would repeat. " +
 			"If the service did the work, set " + s.SuccessSettings(result) +
 			" (name that status in no other list, and retry no dead letter whose work is done). Otherwise "
 	}

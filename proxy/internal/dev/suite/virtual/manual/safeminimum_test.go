@@ -136,7 +136,7 @@ func TestEachKindOfSuccessNeedsTheSettingsThatTheManualNames(t *testing.T) {
 		"a page with its text":     {page, []string{"FORWARD_DONE_TEXT=Order saved"}, 1, nil},
 		"a page without it":        {page, nil, 1, []string{"order unknown-outcome"}},
 		"a redirect with its text": {redirect, []string{"FORWARD_STATUS_DONE=303", "FORWARD_DONE_TEXT=/orders/"}, 1, nil},
-		"a redirect without it":    {redirect, nil, 6, []string{"order attempts-exhausted"}},
+		"a redirect without it":    {redirect, nil, 1, []string{"order unknown-outcome"}},
 	} {
 		world.RunCase(t, name, world.Options{Environ: append(safeMinimum(t), c.settings...)}, func(_ *testing.T, w *world.World) {
 			w.Handle(world.Always(c.success))

@@ -43,7 +43,7 @@ func TestEachDeliveryIsLoggedOnce(t *testing.T) {
 
 func TestTheBrakeNamesWhatAStatusMayMean(t *testing.T) {
 	for code, words := range map[int][]string{
-		302: {"redirects to /login,", "credentials", "would be lost"},
+		302: {"redirects to /login,", "credentials", "without doing the work"},
 		403: {"CSRF", "exempt the route"},
 		409: {"FORWARD_STATUS_DONE=200-299,409"},
 		415: {"Content-Type: application/json to FORWARD_HEADERS"},

@@ -185,6 +185,9 @@ func (f *front) answer(t *testing.T, request *http.Request) world.Reply {
 		return f.crashed
 	}
 	body, _ := io.ReadAll(response.Body)
+	if f.server == "Caddy" { // which tells an empty 200 of the service from Caddy's own
+		response.Header.Set("Via", "1.1 Caddy")
+	}
 	return world.Reply{Status: response.StatusCode, Header: response.Header, Body: string(body)}
 }
 
