@@ -57,7 +57,8 @@ var silence http.HandlerFunc
 
 func newAPI(t *testing.T, policies string, settings ...string) (*api, *config.Config) {
 	a := &api{answers: map[string]http.HandlerFunc{policiesPath: says(policies), "/api/operator-policies/shop": says("[]")}, asked: map[string]int{}}
-	cfg := configtest.Load(t, configtest.Env(append(settings, "RABBITMQ_MANAGEMENT_URL=http://broker:15672")...))
+	settings = append(settings, "RABBITMQ_MANAGEMENT_URL=http://broker:15672", "FORWARD_ON_UNKNOWN=retry") // ORDERING needs a policy
+	cfg := configtest.Load(t, configtest.Env(settings...))
 	cfg.SetBrokerDialer(func(_ context.Context, address string, _ time.Duration) (net.Conn, error) {
 		if address != "broker:15672" {
 			t.Errorf("dialed %s", address)
