@@ -50,7 +50,8 @@ func (s situation) judge(t *testing.T) *Verdict {
 	if s.classic {
 		source.Type = broker.TypeClassic
 	}
-	cfg := configtest.Load(t, configtest.Env(append(strings.Fields(s.settings), "RETRY_BACKOFF=30s", "RETRY_HOLD=30s")...))
+	settings := append(strings.Fields(s.settings), "RETRY_BACKOFF=30s", "RETRY_HOLD=30s", "FORWARD_ON_UNKNOWN=retry")
+	cfg := configtest.Load(t, configtest.Env(settings...))
 	return Judge(r, &cfg.Queues[0], Broker{Vhost: "shop", Version: cmp.Or(s.version, 403), Queues: map[string]Declared{"orders": source}})
 }
 
