@@ -27,7 +27,8 @@ func checkSays(r *fixture.Replica, ordering string, code int, words string) {
 	d := r.Deployment
 	d.Helper()
 	r.WantCommand(fixture.Env{
-		"RABBITMQ_URL": d.Broker.URL, "REDIS_URL": d.Redis.URL, "QUEUES": d.Queue, "FORWARD_URL": d.Service.URL, "ORDERING": ordering,
+		"RABBITMQ_URL": d.Broker.URL, "REDIS_URL": d.Redis.URL, "QUEUES": d.Queue, "FORWARD_URL": d.Service.URL,
+		"ORDERING": ordering, "FORWARD_ON_UNKNOWN": "retry",
 	}, code, words, "check", "--timeout", "1m")
 }
 
