@@ -81,7 +81,7 @@ func TestOnlyAPromptErrorOfTheServiceProvesThatNothingWasDone(t *testing.T) {
 		"a late 503 under retry":       {change: policy(UnknownRetry), after: 30 * time.Second, status: 503, want: Defer},
 		"a late 503 with a table":      {change: policy(UnknownTable), after: 5 * time.Second, status: 503, want: Unknown, cause: ErrLateError},
 		"a prompt fail text":           {change: failText, status: 200, body: "sorry", want: Fail, cause: ErrFailText},
-		"a late fail text":             {change: failText, after: 30 * time.Second, status: 200, body: "sorry", want: Unknown, cause: ErrFailText},
+		"a late fail text":             {change: failText, after: time.Minute / 2, status: 200, body: "sorry", want: Unknown, cause: ErrFailText},
 		"a prompt 500 with a lookup":   {change: lookup, status: 500, want: Fail},
 		"a prompt 500 with a search":   {change: search, status: 500, want: Unknown},
 		"a prompt 520 with a search":   {change: search, status: 520, want: Unknown},

@@ -63,7 +63,8 @@ func TestANoteSaysWhichPolicyHolds(t *testing.T) {
 }
 
 func TestTheNoteOnThePolicyPromisesNothingThatNeedsARecord(t *testing.T) {
-	for _, setting := range []string{"DEDUP_MODE=observe", "DEDUP_STORE=memory", "DEDUP_ON_MISSING_ID=forward", "DEDUP_ON_STORE_DOWN=forward"} {
+	unguarded := []string{"DEDUP_MODE=observe", "DEDUP_STORE=memory", "DEDUP_ON_MISSING_ID=forward", "DEDUP_ON_STORE_DOWN=forward"}
+	for _, setting := range unguarded {
 		must.Contain(t, strings.Join(configtest.Load(t, envOf(setting)).Notes, "\n"), "can still repeat a request, because of "+setting)
 	}
 

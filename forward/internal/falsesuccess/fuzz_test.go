@@ -80,7 +80,7 @@ func isErrorMember(name string, value any) bool {
 	case "success", "ok":
 		return value == false
 	case "status":
-		text, _ := value.(string) //nolint:errcheck // any other value is no failure
+		text, _ := value.(string) // any other value is no failure
 		return text == "RETRY" || text == "DROP" || lowerASCII(text) == "error" || lowerASCII(text) == "fail"
 	}
 	return false
