@@ -49,6 +49,7 @@ func (r *replica) start() error {
 		maps.Copy(env, healthEnvironment(strings.Split(env["QUEUES"], ",")))
 	}
 	if r.isReleased {
+		env["FORWARD_HEADERS"] += "\n" + releasedHeader + ": true"
 		for queue := range strings.SplitSeq(env["QUEUES"], ",") {
 			namePolicy(env, queue)
 		}
