@@ -60,7 +60,7 @@ func clockError() int64 {
 		return nil, err
 	}
 	file := filepath.Join(strings.TrimSpace(string(root)), "src", "time", "time.go")
-	return buildWith(ctx, []edit{
+	return buildWith(ctx, true /* race */, []edit{
 		{file, read, jump},
 		{file, before, helper + before},
 		{file, "import (\n", "import (\n\t\"syscall\"\n\t\"unsafe\"\n"},

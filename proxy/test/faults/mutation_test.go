@@ -35,7 +35,7 @@ func TestMutationsFit(t *testing.T) {
 func TestMutationsAreCaught(t *testing.T) {
 	for _, m := range mutations() {
 		t.Run(strings.ReplaceAll(m.name, " ", "-"), func(t *testing.T) {
-			binary, err := buildWith(t.Context(), m.edits)
+			binary, err := buildWith(t.Context(), false /* race */, m.edits)
 			must.Succeed(t, err)
 			defer func() { _ = binary.Remove() }()
 			s := newTestStage(t, programs{binary: binary.Path, mix: m.mix}, 3)

@@ -19,7 +19,7 @@ type edit struct {
 }
 
 // buildWith builds the program with edits, without touching the files: see "go help build", -overlay.
-func buildWith(ctx context.Context, edits []edit) (*testkit.Binary, error) {
+func buildWith(ctx context.Context, race bool, edits []edit) (*testkit.Binary, error) {
 	root, err := testkit.ModuleRoot(ctx)
 	if err != nil {
 		return nil, err
@@ -33,7 +33,7 @@ func buildWith(ctx context.Context, edits []edit) (*testkit.Binary, error) {
 	if err := writeOverlay(list, root, edits); err != nil {
 		return nil, err
 	}
-	return testkit.Build(ctx, true, "-overlay", list)
+	return testkit.Build(ctx, race, "-overlay", list)
 }
 
 // writeOverlay writes the edited files beside the list that names them.
