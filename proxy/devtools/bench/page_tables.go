@@ -36,9 +36,11 @@ var pageTables = []pageTable{
 		compared: true,
 		rows: []pageRow{
 			{"the default settings: rabbitonce", "defaults", "", programRabbitonce},
+			{"the same under `retry`", "defaults", "", programRetry},
 			{"the usual consumer", "defaults", "", programUsual},
 			{"the plain consumer", "defaults", "", programBaseline},
 			{"the standard load: rabbitonce", "standard", "", programRabbitonce},
+			{"the same under `retry`", "standard", "", programRetry},
 			{"the usual consumer", "standard", "", programUsual},
 			{"the plain consumer", "standard", "", programBaseline},
 		},
@@ -50,9 +52,11 @@ var pageTables = []pageTable{
 		compared: true,
 		rows: []pageRow{
 			{"the default settings: rabbitonce", "service-5ms", "defaults", programRabbitonce},
+			{"the same under `retry`", "service-5ms", "defaults", programRetry},
 			{"the usual consumer", "service-5ms", "defaults", programUsual},
 			{"the plain consumer", "service-5ms", "defaults", programBaseline},
 			{"the standard load: rabbitonce", "service-5ms", "concurrency 64", programRabbitonce},
+			{"the same under `retry`", "service-5ms", "concurrency 64", programRetry},
 			{"the usual consumer", "service-5ms", "concurrency 64", programUsual},
 			{"the plain consumer", "service-5ms", "concurrency 64", programBaseline},
 		},

@@ -6,7 +6,7 @@ import (
 	"rabbitonce/forward"
 )
 
-// defaultPolicy is rabbitonce's default, whose figures the page shows.
+// defaultPolicy is rabbitonce's default. The page shows its figures in every row that names no other policy.
 const defaultPolicy = forward.UnknownDeadLetter
 
 // checkPolicy refuses a policy that needs further settings, and figures for the page that are not those of the default.
@@ -22,6 +22,10 @@ func (o *options) checkPolicy() error {
 
 // policy returns the run's FORWARD_ON_UNKNOWN. It is always set, because an earlier version may have another default.
 func (r *run) policy() forward.UnknownPolicy {
+	if r.program == programRetry {
+		return forward.UnknownRetry
+	}
+
 	// Batches refuse deadletter. The single requests that they are compared with get retry too, so that only the batches differ.
 	if r.load.batch > 0 {
 		return forward.UnknownRetry

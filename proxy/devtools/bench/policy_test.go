@@ -25,6 +25,16 @@ func TestEveryVersionGetsTheChosenPolicyByName(t *testing.T) {
 	}
 }
 
+func TestThePageComparesBothPolicies(t *testing.T) {
+	o, err := parseOptions([]string{"-record"}, noEnvironment, io.Discard)
+	must.Succeed(t, err)
+
+	for p, want := range map[program]string{programRabbitonce: "deadletter", programRetry: "retry"} {
+		r := &run{session: &session{options: o}, program: p, load: standard(), service: &service{}}
+		must.Equal(t, "the policy of "+string(p), want, r.environment()["FORWARD_ON_UNKNOWN"])
+	}
+}
+
 func TestEveryLoadStartsUnderEitherPolicy(t *testing.T) {
 	for _, policy := range []forward.UnknownPolicy{forward.UnknownDeadLetter, forward.UnknownRetry} {
 		s := &session{options: options{policy: policy}, prefix: "bench"}

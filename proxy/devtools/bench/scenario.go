@@ -19,6 +19,7 @@ const (
 	programRabbitonce program = "rabbitonce"
 	programSingly     program = "singly"   // rabbitonce without the load's batches
 	programRaw        program = "raw"      // rabbitonce without the load's template
+	programRetry      program = "retry"    // rabbitonce under FORWARD_ON_UNKNOWN=retry
 	programStandard   program = "standard" // rabbitonce with the standard load in place of the step's
 )
 
@@ -31,7 +32,7 @@ func (p program) isEarlier() bool { return strings.HasPrefix(string(p), earlierP
 func (p program) getsOptions() bool { return p == programRabbitonce || p.isEarlier() }
 
 func (p program) isRabbitonce() bool {
-	return p.getsOptions() || p == programSingly || p == programRaw || p == programStandard
+	return p.getsOptions() || p == programSingly || p == programRaw || p == programRetry || p == programStandard
 }
 
 // loadIn returns what the program is given to do in a step.
@@ -114,7 +115,7 @@ var (
 	alone    = []program{programRabbitonce}
 	pair     = []program{programBaseline, programRabbitonce}
 	trio     = []program{programBaseline, programFloor, programRabbitonce}
-	everyone = []program{programBaseline, programUsual, programFloor, programRabbitonce}
+	everyone = []program{programBaseline, programUsual, programFloor, programRabbitonce, programRetry}
 )
 
 var (
@@ -137,7 +138,7 @@ func boundedScenarios() []scenario {
 		},
 		{
 			name: "defaults", about: "the same with the default settings: concurrency 4, prefetch 16", quick: true,
-			programs: []program{programBaseline, programUsual, programRabbitonce}, columns: throughput,
+			programs: []program{programBaseline, programUsual, programRabbitonce, programRetry}, columns: throughput,
 			steps:  one(standard().with(func(l *load) { l.messages, l.concurrency, l.prefetch = 20_000, 4, 16 })),
 			bounds: []bound{atLeast(speed, 1.1).over(programUsual), atLeast(speed, 0.75).over(programBaseline)},
 		},
