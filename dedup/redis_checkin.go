@@ -55,3 +55,9 @@ func (b *redisBackend) postRecall(ctx context.Context, key, scope string, posted
 	_, err = fmt.Sscan(text, &serial, &unconfirmed)
 	return serial, unconfirmed, err
 }
+
+// countEvictions returns how often a renewal of the markers has found new evictions.
+func (b *redisBackend) countEvictions() int64 { return b.evictionsSeen.Load() }
+
+// countDisconnects returns how many connections have been closed.
+func (b *redisBackend) countDisconnects() int64 { return b.dialer.disconnects.Load() }

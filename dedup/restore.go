@@ -29,7 +29,7 @@ const restoreLease = time.Minute
 //
 // A database gets no restorer. It may be restored together with the service's work, whose replay must not be skipped.
 type restorer struct {
-	backend *redisBackend
+	backend restoringBackend
 	batcher *batcher
 	recent  *recentSuccesses
 	name    string
@@ -49,6 +49,17 @@ type restorer struct {
 	doubtUpTo   int64               // the last of them
 	obstacles   map[Token]time.Time // the claims that were found in place of a lost success, and when
 	restored    int
+}
+
+// restoringBackend is what a restorer needs of Redis. It also keeps go-redis's client out of the types that Store reaches.
+// Otherwise the compiler generates that client's 800 methods anew in each package that uses a Store, which takes seconds.
+type restoringBackend interface {
+	renewMarkers(ctx context.Context, prefixes []string) (Marker, error)
+	keyPerPrimary(ctx context.Context, candidateKey func(n int) string) ([]string, error)
+	checkIn(ctx context.Context, key string, c checkIn) (lastPosition int64, latest recall, err error)
+	postRecall(ctx context.Context, key, scope string, posted int64) (serial int64, unconfirmed int, err error)
+	countEvictions() int64
+	countDisconnects() int64
 }
 
 // listing is what a replica knows of its last check-in under one key.
@@ -109,7 +120,7 @@ func (r *restorer) checkInLocked(ctx context.Context) error {
 		}
 	}
 
-	if evictions := r.backend.evictionsSeen.Load(); evictions != r.evictions {
+	if evictions := r.backend.countEvictions(); evictions != r.evictions {
 		r.evictions = evictions
 		r.evictedUpTo = r.recent.position()
 		r.doubtAfter = r.doubtUpTo // a missing check-in may have been evicted too
@@ -136,7 +147,7 @@ func (r *restorer) checkInAtLocked(ctx context.Context, key string) error {
 		}
 
 		// After a broken connection, another server may answer, which has the last check-in but not the writes after it.
-		disconnects := r.backend.dialer.disconnects.Load()
+		disconnects := r.backend.countDisconnects()
 		if listedBefore && (survived < last.position || disconnects != last.disconnects) {
 			r.doubtLocked(survived)
 		}
