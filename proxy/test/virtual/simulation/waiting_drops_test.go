@@ -28,6 +28,16 @@ func (d *day) wantLetGo(want string) {
 	d.Want("why the brake has let go", string(brake.LetGo), want)
 }
 
+func (d *day) inWaitQueues() (count int) {
+	for _, name := range d.Broker.Queues() {
+		if strings.HasPrefix(name, world.Queue+".wait.") {
+			ready, _ := d.Broker.Count(name)
+			count += ready
+		}
+	}
+	return count
+}
+
 func TestBrokenReleaseUnderATTL(t *testing.T) {
 	for _, c := range rows([]struct{ ttl, letsGoAt time.Duration }{
 		{ttl: 5 * time.Minute, letsGoAt: 150 * time.Second},
@@ -45,9 +55,16 @@ func TestBrokenReleaseUnderATTL(t *testing.T) {
 				deadLetters, _ := d.Broker.Count(world.DeadLetterQueue)
 				d.Want("the brake has held messages back", deadLetters < 80, true)
 
+				// A pause of the brake ends at a random time. What it has just passed over has a new TTL, and may be held again.
+				d.Until(c.letsGoAt)
+				passedOver := d.inWaitQueues()
+
 				d.Until(c.letsGoAt + 20*time.Second)
 				d.wantLetGo("expiry")
-				d.WantQueue(world.DeadLetterQueue, 100, 0)
+				deadLetters, _ = d.Broker.Count(world.DeadLetterQueue)
+				d.Want("all other messages are dead letters", deadLetters >= 100-passedOver, true)
+
+				d.Until(c.ttl + time.Minute)
 			})
 		}
 	}
