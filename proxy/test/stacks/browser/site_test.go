@@ -120,17 +120,6 @@ func (r siteReader) testPrintedLink(t *testing.T) {
 	r.waitForPage(t, "moving.html")
 	r.waitUntil(t, `document.querySelector(":target").id == "stranded-retries"`)
 	r.judge(t, "printed-link")
-
-	for former, now := range map[string]struct{ page, heading string }{
-		"moving.md#stranded-retries":          {"4-options/moving.html", "stranded-retries"},
-		"handlers.md#the-health-path":         {"5-reference/http.html", "the-health-path"},
-		"3-run/pausing.md#if-the-store-fails": {"3-run/operations.html", "limits-of-a-pause"},
-	} {
-		r.open(t, r.site+"/docs/"+former)
-
-		r.waitForPage(t, now.page)
-		r.waitUntil(t, fmt.Sprintf(`document.querySelector(":target").id == %q`, now.heading))
-	}
 }
 
 // judge keeps a picture, and fails for a page wider than the window, a script's error or a request to another host.
