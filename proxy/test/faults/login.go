@@ -28,6 +28,7 @@ func addLogin(env map[string]string, serviceAddr string) {
 		prefix := "QUEUE_" + strings.ToUpper(queue) + "_FORWARD_"
 		env[prefix+"LOGIN_URL"] = "http://" + urlUser + "@" + serviceAddr + loginPath
 		env[prefix+"LOGIN_PASSWORD"] = loginPassword
+		env[prefix+"STATUS_DONE"] = "204" // a login refuses the default, under which its page could confirm work
 		env[prefix+"HEADERS"] = env["FORWARD_HEADERS"] + "\n" + sessionHeader + ": {login-token}"
 	}
 }
