@@ -13,11 +13,11 @@ var errAnswerChanged = errors.New("the lookup has given two different answers fo
 // Lookup asks whether the work for an ID was done. The finding is NotKnown if something other than the service may have
 // answered.
 //
-// Under FORWARD_RATE the controls can be seconds away, and a short fault fits between them. So the ID is looked up once
-// more after the last control: one fault cannot falsify both answers and spare the control between them.
+// A short fault fits between the controls, which a rate or a slow network can set seconds apart. So the ID is looked up
+// once more after the last control: one fault cannot falsify both answers and spare the control between them.
 func (s *Service) Lookup(ctx context.Context, id string) (forward.Finding, error) {
 	finding, err := s.lookUpWithControls(ctx, id)
-	if err != nil || s.Cfg.Forward.Rate == 0 {
+	if err != nil {
 		return finding, err
 	}
 

@@ -167,8 +167,7 @@ type control func(ctx context.Context, search *Search) error
 // searchWithControls searches for a message between two controls. One is not enough: a fault may begin or end between
 // two requests. Each step needs one session of the login, but the whole search does not.
 //
-// Under FORWARD_RATE the controls can be seconds apart, and a short fault fits between them. So the first test for an
-// echo gives way to confirmAnswer, which keeps the number of requests.
+// A short fault fits between the controls, which a rate or a slow network can set seconds apart: see confirmAnswer.
 func (r *Resolver) searchWithControls(ctx context.Context, search *Search, terms Terms, outcome Outcome) (found bool, err error) {
 	var confirmSight control
 	sightErr := r.inOneSession(ctx, search, func(search *Search) (err error) {
@@ -179,18 +178,6 @@ func (r *Resolver) searchWithControls(ctx context.Context, search *Search, terms
 		return false, sightErr
 	}
 
-	ruleOutEcho := func(search *Search) error {
-		_, err := search.searchMadeUp(ctx, terms)
-		return err
-	}
-
-	isPaced := r.opts.Pacer.Interval() > 0
-	if !isPaced {
-		if err := r.inOneSession(ctx, search, ruleOutEcho); err != nil {
-			return false, err
-		}
-	}
-
 	err = r.inOneSession(ctx, search, func(search *Search) (err error) {
 		found, err = search.Finds(ctx, terms)
 
@@ -198,14 +185,15 @@ func (r *Resolver) searchWithControls(ctx context.Context, search *Search, terms
 		case err != nil:
 			return err
 		case found:
-			return ruleOutEcho(search)
+			_, err = search.searchMadeUp(ctx, terms) // rules out an echo
+			return err
 		case sightErr != nil:
 			return sightErr
 		default:
 			return confirmSight(ctx, search)
 		}
 	})
-	if err != nil || !isPaced {
+	if err != nil {
 		return found, err
 	}
 

@@ -18,33 +18,37 @@ var withLookup = []string{"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=" + w
 
 const inconclusiveLookup = "the outcome of a request is unknown, and the lookup was inconclusive"
 
-// The first copy for a wait queue is published 2 s after the queue's declaration.
+// A lookup that decides is sent twice. The first copy for a wait queue is published 2 s after the queue's declaration.
 func TestALookupDecidesAfterATimeout(t *testing.T) {
 	hangOnce := []world.Reply{{Hang: true}, {}}
 	runCourses(t, withLookup, map[string]course{
 		"done": {
 			posts: hangOnce, lookup: []world.Reply{{Status: 202}},
-			requests: []string{"a #1 unanswered", "a lookup 202 +61s..62s"},
+			requests: []string{"a #1 unanswered", "a lookup 202 +61s..62s", "a lookup 202 +0s"},
 		},
 		"not done": {
 			posts:    hangOnce,
-			requests: []string{"a #1 unanswered", "a lookup 404 +61s..62s", "a #2 200 +0s"},
+			requests: []string{"a #1 unanswered", "a lookup 404 +61s..62s", "a lookup 404 +0s", "a #2 200 +0s"},
 		},
 		"inconclusive, then done": {
 			posts: hangOnce, lookup: []world.Reply{{Status: 503}, {Status: 204}},
-			requests: []string{"a #1 unanswered", "a lookup 503 +61s..62s", "a lookup 204 +800ms..1.2s"},
+			requests: []string{"a #1 unanswered", "a lookup 503 +61s..62s", "a lookup 204 +800ms..1.2s", "a lookup 204 +0s"},
 		},
 		"the backoff grows in the process": {
 			settings: []string{"RETRY_HOLD=1m"},
 			posts:    hangOnce, lookup: []world.Reply{{Status: 500}, {Status: 302}, {Drop: true}, {Status: 404}},
 			requests: []string{
-				"a #1 unanswered", "a lookup 500", "a lookup 302 +800ms..1.2s", "a lookup unanswered +4s..6s", "a lookup 404 +24s..36s", "a #2 200 +0s",
+				"a #1 unanswered", "a lookup 500", "a lookup 302 +800ms..1.2s", "a lookup unanswered +4s..6s",
+				"a lookup 404 +24s..36s", "a lookup 404 +0s", "a #2 200 +0s",
 			},
 		},
 		"the backoff grows across wait queues": {
 			settings: []string{"RETRY_BACKOFF=10s,30s,2m"},
 			posts:    hangOnce, lookup: []world.Reply{{Status: 500}, {Status: 500}, {Status: 500}, {Status: 404}},
-			requests: []string{"a #1 unanswered", "a lookup 500", "a lookup 500 +10s..12s", "a lookup 500 +30s..32s", "a lookup 404 +120s..122s", "a #2 200 +0s"},
+			requests: []string{
+				"a #1 unanswered", "a lookup 500", "a lookup 500 +10s..12s", "a lookup 500 +30s..32s",
+				"a lookup 404 +120s..122s", "a lookup 404 +0s", "a #2 200 +0s",
+			},
 		},
 		"inconclusive until RETRY_MAX_AGE": {
 			settings: []string{"RETRY_BACKOFF=1s,30s", "RETRY_MAX_AGE=100s"},
@@ -69,7 +73,7 @@ func TestALookupThatCannotConnectIsRepeated(t *testing.T) {
 		w.WantLogged(2, inconclusiveLookup)
 		w.SetDown(address, false)
 		time.Sleep(time.Minute)
-		w.WantRequests("a #1 unanswered", "a lookup 200")
+		w.WantRequests("a #1 unanswered", "a lookup 200", "a lookup 200")
 		w.WantFinished()
 	})
 }
@@ -81,10 +85,16 @@ func TestALookupDecidesAfterAKill(t *testing.T) {
 		lookups []world.Reply
 		want    []string
 	}{
-		"in the POST, done":       {inPOST, []world.Reply{{}}, []string{"a lookup 200 @61s..100s"}},
-		"in the POST, not done":   {inPOST, nil, []string{"a lookup 404 @61s..100s", "a #2 200"}},
-		"in the lookup, done":     {inLookup, []world.Reply{{Hang: true}, {}}, []string{"a lookup unanswered", "a lookup 200 +61s..100s"}},
-		"in the lookup, not done": {inLookup, []world.Reply{{Hang: true}, {Status: 404}}, []string{"a lookup unanswered", "a lookup 404 +61s..100s", "a #3 200"}}, // the killed claim counts
+		"in the POST, done":     {inPOST, []world.Reply{{}}, []string{"a lookup 200 @61s..100s", "a lookup 200"}},
+		"in the POST, not done": {inPOST, nil, []string{"a lookup 404 @61s..100s", "a lookup 404", "a #2 200"}},
+		"in the lookup, done": {
+			inLookup, []world.Reply{{Hang: true}, {}}, []string{"a lookup unanswered", "a lookup 200 +61s..100s", "a lookup 200"},
+		},
+		"in the lookup, not done": {
+			inLookup,
+			[]world.Reply{{Hang: true}, {Status: 404}},
+			[]string{"a lookup unanswered", "a lookup 404 +61s..100s", "a lookup 404", "a #3 200"}, // the killed claim counts
+		},
 	} {
 		world.RunCase(t, name, world.Options{Environ: withLookup}, func(t *testing.T, w *world.World) {
 			w.Script("a", world.Reply{Hang: true}, world.Reply{})
@@ -131,9 +141,11 @@ func TestTwoReplicasTakeTurnsWithLookupsAndPOSTs(t *testing.T) {
 		for i, id := range world.IDs("m", 6) {
 			last := []int{200, 404}[i%2]
 			w.Script(id, world.Reply{Status: 502}, world.Reply{Drop: true}, world.Reply{})
-			w.ScriptLookup(id, world.Reply{Status: 503}, world.Reply{Status: 404, Delay: 4 * time.Second}, world.Reply{Status: last})
+			slow := world.Reply{Status: 404, Delay: 4 * time.Second}
+			w.ScriptLookup(id, world.Reply{Status: 503}, slow, world.Reply{Status: 404}, world.Reply{Status: last})
 			w.Publish(id, id)
-			want = append(want, id+" #1 502", id+" lookup 503 +2s..3s", id+" lookup 404", id+" #2 unanswered +4s", fmt.Sprint(id, " lookup ", last, " +2s..3s"))
+			want = append(want, id+" #1 502", id+" lookup 503 +2s..3s", id+" lookup 404", id+" lookup 404 +4s", id+" #2 unanswered +0s")
+			want = append(want, fmt.Sprint(id, " lookup ", last, " +2s..3s"), fmt.Sprint(id, " lookup ", last))
 			if last == 404 {
 				want = append(want, id+" #3 200 +0s")
 			}
@@ -157,16 +169,17 @@ func TestEachUnknownOutcomeHasItsOwnLookup(t *testing.T) {
 	const notDone = "a lookup 404"
 	runCourses(t, append([]string{"FORWARD_UNKNOWN_MAX=0"}, askingTheService.Environ...), map[string]course{
 		"done after the second": {
-			posts: repliesWith(502, 504), lookup: repliesWith(404, 204), requests: []string{"a #1 502", notDone, "a #2 504", "a lookup 204"},
+			posts: repliesWith(502, 504), lookup: repliesWith(404, 404, 204),
+			requests: []string{"a #1 502", notDone, notDone, "a #2 504", "a lookup 204", "a lookup 204"},
 		},
-		"a failure needs none": {posts: repliesWith(502, 500, 200), requests: []string{"a #1 502", notDone, "a #2 500", "a #3 200"}},
+		"a failure needs none": {posts: repliesWith(502, 500, 200), requests: []string{"a #1 502", notDone, notDone, "a #2 500", "a #3 200"}},
 		"beyond FORWARD_UNKNOWN_MAX": {
 			posts:    repliesWith(502, 504, 502, 200),
-			requests: []string{"a #1 502", notDone, "a #2 504", notDone, "a #3 502", notDone, "a #4 200"},
+			requests: []string{"a #1 502", notDone, notDone, "a #2 504", notDone, notDone, "a #3 502", notDone, notDone, "a #4 200"},
 		},
 		"the count of lookups stays in the wait queue": {
 			settings: []string{"RETRY_BACKOFF=10s,1m"}, posts: repliesWith(502, 400), lookup: repliesWith(500, 500, 404),
-			requests: []string{"a #1 502", "a lookup 500", "a lookup 500 +10s..14s", "a lookup 404 +1m..74s", "a #2 400"},
+			requests: []string{"a #1 502", "a lookup 500", "a lookup 500 +10s..14s", "a lookup 404 +1m..74s", notDone, "a #2 400"},
 			reason:   "rejected", headers: amqp.Table{strings.TrimPrefix(republish.LookupsHeader, republish.HeaderPrefix): nil},
 		},
 	})
@@ -188,7 +201,9 @@ func TestAStoreOutageDuringALookupLeavesNoClaimBehind(t *testing.T) {
 		w.Start("first", "DEDUP_ON_STORE_DOWN=forward")
 		w.Publish("a")
 		time.Sleep(5 * time.Minute)
-		w.WantRequests("a #1 502", "a lookup 404", "a #1 flagged 500", "a lookup 404", "a #3 200", "b #1 flagged 200")
+		w.WantRequests(
+			"a #1 502", "a lookup 404", "a lookup 404", "a #1 flagged 500", "a lookup 404", "a lookup 404", "a #3 200", "b #1 flagged 200",
+		)
 		w.WantSettled()
 	})
 }

@@ -40,7 +40,7 @@ func TestAPageThatAnswersLookupsDoesNotPassForDone(t *testing.T) {
 			})
 			time.Sleep(time.Minute)
 
-			w.WantRequests("a #1 502", "a lookup 200", "a lookup 404", "a #2 204")
+			w.WantRequests("a #1 502", "a lookup 200", "a lookup 404", "a lookup 404", "a #2 204")
 			w.WantFinished()
 		})
 	}
@@ -55,10 +55,10 @@ func TestOnlyTheServicesOwnFresh404MeansNotDone(t *testing.T) {
 		lookups []world.Reply
 		want    []string
 	}{
-		"a stock page":     {[]world.Reply{stockNotFound, {Status: 200}}, []string{"a lookup 404", "a lookup 200"}},
-		"from a cache":     {[]world.Reply{aged(404, "7"), {Status: 204}}, []string{"a lookup 404", "a lookup 204"}},
-		"through a cache":  {[]world.Reply{aged(404, "0")}, []string{"a lookup 404", "a #2 204"}},
-		"done, but cached": {[]world.Reply{aged(200, "7")}, []string{"a lookup 200"}},
+		"a stock page":     {[]world.Reply{stockNotFound, {Status: 200}}, []string{"a lookup 404", "a lookup 200", "a lookup 200"}},
+		"from a cache":     {[]world.Reply{aged(404, "7"), {Status: 204}}, []string{"a lookup 404", "a lookup 204", "a lookup 204"}},
+		"through a cache":  {[]world.Reply{aged(404, "0")}, []string{"a lookup 404", "a lookup 404", "a #2 204"}},
+		"done, but cached": {[]world.Reply{aged(200, "7")}, []string{"a lookup 200", "a lookup 200"}},
 	} {
 		world.RunCase(t, name, askingTheService, func(_ *testing.T, w *world.World) {
 			w.Script("a", repliesWith(502, 204)...)
@@ -82,7 +82,7 @@ func TestALookupWhose404IsAlwaysAStockPageWorksWithAWarning(t *testing.T) {
 		w.Publish("a")
 		time.Sleep(time.Minute)
 
-		w.WantRequests("a #1 502", "a lookup 404", "a #2 204")
+		w.WantRequests("a #1 502", "a lookup 404", "a lookup 404", "a #2 204")
 		w.WantLogged(1, "the lookup's 404 is a web server's stock page")
 		w.WantFinished()
 	})
@@ -103,7 +103,7 @@ func TestA404IsInconclusiveWhileTheHealthPathFails(t *testing.T) {
 		f.intercept(nil)
 		time.Sleep(time.Minute)
 
-		w.WantRequests("before #1 200", "a #1 unanswered", "a lookup 200")
+		w.WantRequests("before #1 200", "a #1 unanswered", "a lookup 200", "a lookup 200")
 		w.WantFinished()
 	})
 }
@@ -126,13 +126,16 @@ func TestAPageThatAnswersLookupsEndsNoJob(t *testing.T) {
 	})
 }
 
-func TestAPageThatFitsBetweenTheControlsOfASlowRateDecidesNothing(t *testing.T) {
+func TestAPageThatFitsBetweenTheControlsDecidesNothing(t *testing.T) {
 	for name, c := range map[string]struct {
 		lookups  []world.Reply
 		requests int
+		settings []string
 	}{
-		"200 for missing work": {repliesWith(200, 404), 2},
-		"404 for saved work":   {repliesWith(404, 200), 1},
+		"200 for missing work":  {repliesWith(200, 404), 2, nil},
+		"404 for saved work":    {repliesWith(404, 200), 1, nil},
+		"200 under a slow rate": {repliesWith(200, 404), 2, []string{"FORWARD_RATE=0.5"}},
+		"404 under a slow rate": {repliesWith(404, 200), 1, []string{"FORWARD_RATE=0.5"}},
 	} {
 		world.RunCase(t, name, askingTheService, func(_ *testing.T, w *world.World) {
 			var requests atomic.Int32
@@ -142,7 +145,7 @@ func TestAPageThatFitsBetweenTheControlsOfASlowRateDecidesNothing(t *testing.T) 
 			})
 			w.ScriptLookup("a", c.lookups...)
 
-			w.Start("first", "FORWARD_RATE=0.5", "FORWARD_HEALTH_PATH=/health")
+			w.Start("first", append(c.settings, "FORWARD_HEALTH_PATH=/health")...)
 			w.Publish("a")
 			time.Sleep(2 * time.Minute)
 

@@ -28,11 +28,11 @@ func TestUnknownOutcomeOutlivesItsRecord(t *testing.T) {
 		},
 		"a lookup finds it done": {
 			environ: withLookup, first: 504, lookup: 200, warnings: 1,
-			want: []string{"a #1 504", "a lookup 200"},
+			want: []string{"a #1 504", "a lookup 200", "a lookup 200"},
 		},
 		"a lookup ends the doubt": {
 			environ: withLookup, first: 504, lookup: 404, warnings: 1,
-			want: []string{"a #1 504", "a lookup 404", "a #1 500", "a #2 200"},
+			want: []string{"a #1 504", "a lookup 404", "a lookup 404", "a #1 500", "a #2 200"},
 		},
 	} {
 		world.RunCase(t, name, world.Options{Environ: c.environ}, func(_ *testing.T, w *world.World) {

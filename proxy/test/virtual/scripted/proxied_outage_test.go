@@ -241,7 +241,7 @@ func TestALookupThatAProxyAnswersMakesNoDeadLetter(t *testing.T) {
 		r.WantState("waiting", "down behind its proxy")
 		f.setDown(false)
 		time.Sleep(5 * time.Second)
-		w.WantRequests("before #1 200", "a #1 unanswered", "a lookup 200")
+		w.WantRequests("before #1 200", "a #1 unanswered", "a lookup 200", "a lookup 200")
 		w.WantFinished()
 	})
 }

@@ -112,7 +112,7 @@ func TestAResendWithoutRoomDoesNotKeepSearching(t *testing.T) {
 		for _, id := range ids {
 			mark := w.Requests(id)[0].Header.Get("X-Ref")
 			searches := slices.DeleteFunc(w.Gets(), func(r world.Request) bool { return !strings.HasSuffix(r.Path, mark) })
-			w.Want("searches for "+id, len(searches), 1)
+			w.Want("searches for "+id, len(searches), 2) // one, and its confirmation
 		}
 		w.WantRecord("done", dedup.StateDone) // saved work needs no room
 	})

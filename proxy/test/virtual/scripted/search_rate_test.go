@@ -274,7 +274,12 @@ func TestTheTestsOfASearchGiveWayToABacklogButStillFindAFault(t *testing.T) {
 }
 
 // As when the service restarts behind a proxy. The fault begins and ends at every possible step of the search.
-func TestAShortFaultDoesNotMisleadASlowSearch(t *testing.T) {
+func TestAShortFaultDoesNotMisleadASearch(t *testing.T) {
+	runShortFaults(t, "at once", searchingByID)
+	runShortFaults(t, "slow rate", slices.Concat(searchingByID, []string{"FORWARD_RATE=0.5"}))
+}
+
+func runShortFaults(t *testing.T, name string, settings []string) {
 	const steps = 5
 
 	faults := map[string]func(query string) *world.Reply{
@@ -285,8 +290,8 @@ func TestAShortFaultDoesNotMisleadASlowSearch(t *testing.T) {
 	for id, fault := range faults {
 		for first := 1; first <= steps; first++ {
 			for last := first; last <= steps; last++ {
-				runSearch(t, fmt.Sprint(id, ", steps ", first, " to ", last), func(w *world.World, app *searchApp) {
-					app.startWithWitness(slices.Concat(searchingByID, []string{"FORWARD_RATE=0.5"})...)
+				runSearch(t, fmt.Sprint(name, ", ", id, ", steps ", first, " to ", last), func(w *world.World, app *searchApp) {
+					app.startWithWitness(settings...)
 					w.Publish(id)
 					w.AwaitRequest(id, 1)
 
