@@ -8,8 +8,8 @@
 //     attempt. With a search, it makes two calls after each success.
 //   - A backlog causes none. With a search, it causes at most one in 50.
 //   - A rejection or a failure causes one health check, if there is a health path. Rejections in a row can share one.
-//   - An unknown outcome causes one health check, and about five calls for a search or three for a lookup. Under a rate,
-//     a lookup takes four, or six with a login.
+//   - An unknown outcome causes one health check, and about five calls for a search. A lookup takes four, or six with a
+//     login.
 //   - An outage causes one every 2 seconds. Under a rate, failing answers slow that after three minutes, down to one a
 //     minute.
 //

@@ -1,8 +1,8 @@
 // Package search finds a message's work with the service's own search (FORWARD_LOOKUP_TEXT).
 //
-// Such a search promises nothing, so each answer stands between two controls:
+// Such a search promises nothing, so each answer needs controls:
 //
-//   - "Found" counts if a made-up message is not found, before and after. Otherwise an echo of the query would lose work.
+//   - "Found" counts if a made-up message is not found. Otherwise an echo of the query would lose work.
 //   - "Not found" counts if a witness, a recent success, is found before and after, and the search for a made-up message
 //     does not list it. Otherwise an expired login, a wrong filter or a lagging index would repeat work.
 //
@@ -15,10 +15,11 @@
 //
 // Each request waits for FORWARD_RATE and for the pause after a 429: see pacing.go.
 //
-// Under a rate, the requests of a search can be seconds apart, so a short outage could go unnoticed between them. The
-// message is therefore searched for twice, and only two answers that agree count. Background tests use about a tenth of
-// the rate at most, and give way to messages. TestSearchesUnderARateKeepGoodMessagesWaitingBriefly bounds how long
-// other messages wait.
+// The requests of a search can be seconds apart, so a short outage could go unnoticed between them. The message is
+// therefore searched for twice, and only two answers that agree count.
+//
+// Under a rate, background tests use about a tenth of it at most, and give way to messages.
+// TestSearchesUnderARateKeepGoodMessagesWaitingBriefly bounds how long other messages wait.
 //
 // For the alerts, any late message counts as waiting for the search, because a replica cannot know whether it has asked
 // another one. A search that goes blind on an idle queue looks like a purge, until it misses the next success too.

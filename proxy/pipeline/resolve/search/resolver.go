@@ -164,17 +164,15 @@ func (r *Resolver) searchPaced(ctx context.Context, paced *pacing, terms Terms, 
 // control repeats a check of the search.
 type control func(ctx context.Context, search *Search) error
 
-// searchWithControls searches for a message between two controls. One is not enough: a fault may begin or end between
-// two requests. Each step needs one session of the login, but the whole search does not.
-//
-// A short fault fits between the controls, which a rate or a slow network can set seconds apart: see confirmAnswer.
+// searchWithControls searches for a message twice, with a control in between. Each step needs one session of the login,
+// but the whole search does not.
 func (r *Resolver) searchWithControls(ctx context.Context, search *Search, terms Terms, outcome Outcome) (found bool, err error) {
 	var confirmSight control
 	sightErr := r.inOneSession(ctx, search, func(search *Search) (err error) {
 		confirmSight, err = r.proveSight(ctx, search, outcome)
 		return err
 	})
-	if endsSearch(sightErr) { // any other matters only if the message is not found
+	if endsSearch(sightErr) || errors.Is(sightErr, ErrEchoes) { // any other matters only if the message is not found
 		return false, sightErr
 	}
 

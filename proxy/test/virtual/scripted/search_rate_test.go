@@ -312,6 +312,31 @@ func runShortFaults(t *testing.T, name string, settings []string) {
 	}
 }
 
+// As when most servers behind a load balancer echo the query.
+func TestAnEchoThatSparesOneStepDoesNotMisleadASearch(t *testing.T) {
+	const steps = 5
+
+	for spared := 1; spared <= steps; spared++ {
+		runSearch(t, fmt.Sprint("step ", spared), func(w *world.World, app *searchApp) {
+			app.startWithWitness(searchingByID...)
+			w.Publish("undone")
+			w.AwaitRequest("undone", 1)
+
+			step := 0
+			app.set(searchFaults{replace: func(query string) *world.Reply {
+				step++
+				if step == spared || step > steps {
+					return nil
+				}
+				return &world.Reply{Body: "<li>" + query + "</li>"}
+			}})
+			time.Sleep(2 * time.Minute)
+
+			app.wantExact("undone")
+		})
+	}
+}
+
 func TestASearchObeysRetryAfter(t *testing.T) {
 	for _, status := range []int{http.StatusTooManyRequests, http.StatusForbidden} {
 		runSearch(t, fmt.Sprint(status), func(w *world.World, app *searchApp) {
