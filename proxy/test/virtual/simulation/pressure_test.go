@@ -107,7 +107,15 @@ func TestPressureEndsSoonAfterAnOutage(t *testing.T) {
 				p.Want("FORWARD_RATE is advised", p.advisesARate(), false)
 			}
 
-			p.wantDoneWithin(repaired, c.bound)
+			bound := c.bound
+			if c.status == http.StatusInternalServerError {
+				time.Sleep(time.Until(repaired.Add(bound)))
+				p.Want("at most one trial of each replica is left", p.unfinished() <= len(p.replicas), true)
+
+				// The brake's last trial can be a message's fourth attempt, which is followed by a pause of two minutes.
+				bound = max(bound, 2*time.Minute+5*time.Second)
+			}
+			p.wantDoneWithin(repaired, bound)
 		})
 	}
 }
