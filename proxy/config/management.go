@@ -5,7 +5,12 @@ import (
 	"fmt"
 
 	"rabbitonce/proxy/config/management"
+	"rabbitonce/proxy/output"
 )
+
+// StaysUntilPoliciesAreRead belongs to each warning whose remedy cannot be confirmed without the management API.
+const StaysUntilPoliciesAreRead = "Even then, this warning stays until rabbitonce can read policies (" +
+	output.ManualAddress + "docs/5-reference/policies.md#if-the-api-is-not-found)"
 
 // checkManagement clears RABBITMQ_MANAGEMENT_URL if it is none or unusable, and warns of the latter. The process still
 // starts, because it works without the management API, and the variable may be meant for another program in the pod.
@@ -103,10 +108,12 @@ func (c *Config) ManagementSearch() *management.Search {
 
 // warnIfUnchecked adds a warning that holds only without the management API.
 func (c *Config) warnIfUnchecked(format string, args ...any) {
+	warning := fmt.Sprintf(format, args...) + ". " + StaysUntilPoliciesAreRead
+
 	switch {
 	case c.SeeksManagement():
-		c.UncheckedWarnings = append(c.UncheckedWarnings, fmt.Sprintf(format, args...))
+		c.UncheckedWarnings = append(c.UncheckedWarnings, warning)
 	case c.ManagementURL == "":
-		c.warnf(format, args...)
+		c.warnf("%s", warning)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/output/remedy"
 )
@@ -131,9 +132,11 @@ func (f *dangerFinder) adviseNoDeliveryLimit(limit setting) remedy.Text {
 	}
 
 	// The limit is the broker's default, which a policy must override.
-	policyUnknown := f.reading == nil || f.guessed
-	if policyUnknown {
-		return remedy.Sprintf(liftLimitInUnknownPolicy, output.ShellQuote(f.vhost))
+	if f.reading == nil {
+		return remedy.Sprintf(liftLimitInUnknownPolicy+". "+config.StaysUntilPoliciesAreRead+showPolicy, output.ShellQuote(f.vhost))
+	}
+	if f.guessed {
+		return remedy.Sprintf(liftLimitInUnknownPolicy+showPolicy, output.ShellQuote(f.vhost))
 	}
 
 	if f.queue.policy == nil {
@@ -196,8 +199,9 @@ func (p *Policy) rabbitmqctl(verb, vhost string, options []string, arguments ...
 	return remedy.Shell(command)
 }
 
-// liftLimitInUnknownPolicy is a format that takes the quoted vhost.
 const liftLimitInUnknownPolicy = `add "` + keyDeliveryLimit + `": -1 to the queue's policy, or create one if it has none; ` +
 	"a second policy would replace the first" +
-	". If other queues share the policy, add the key to a copy for this queue alone, with a higher priority" +
-	". This shows the policy: `rabbitmqctl list_queues -p %s name policy`"
+	". If other queues share the policy, add the key to a copy for this queue alone, with a higher priority"
+
+// showPolicy is a format that takes the quoted vhost.
+const showPolicy = ". This shows the policy: `rabbitmqctl list_queues -p %s name policy`"

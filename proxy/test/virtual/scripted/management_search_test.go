@@ -458,3 +458,37 @@ func TestGoodMessagesBehindInvalidOnesOutliveAFoundTTL(t *testing.T) {
 		})
 	}
 }
+
+func TestWarningsThatOnlyTheAPICanEndSaySo(t *testing.T) {
+	const stays = "this warning stays until rabbitonce can read policies"
+
+	for name, c := range map[string]struct {
+		setting  string
+		warnings int
+	}{
+		"ordering":    {"ORDERING=queue", 2}, // the second is the broker's default delivery limit
+		"reject mode": {"DEADLETTER_MODE=reject", 1},
+	} {
+		options := seeking(c.setting, "FORWARD_ON_UNKNOWN=retry")
+		options.Broker.Version = "4.3.6"
+		options.Arguments = amqp.Table{
+			"x-queue-type": "quorum", "x-single-active-consumer": true,
+			"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "parked",
+		}
+
+		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {
+			w.Declare("parked", nil)
+			setPolicy(w, object{"delivery-limit": -1})
+			w.SetDown(world.ManagementAddress, true)
+			r := w.Start("first")
+			time.Sleep(time.Minute)
+
+			warnings := func() string { return fmt.Sprint(r.Status().Warnings, r.Status().Queues[0].Warnings) }
+			w.Want("warnings that say how they end", strings.Count(warnings(), stays), c.warnings)
+
+			w.SetDown(world.ManagementAddress, false)
+			time.Sleep(5 * time.Minute)
+			w.Want("warnings with the API", warnings(), "[] []")
+		})
+	}
+}
