@@ -317,7 +317,7 @@ func editRuleLines(rule deadletters.EditRule) (lines []string) {
 		lines = append(lines, output.Capitalize(rule.Caution))
 	}
 	if rule.NewID != "" {
-		lines = append(lines, fmt.Sprintf("An edit sends it under the new ID %s, in %s", rule.NewID, rule.Place))
+		lines = append(lines, fmt.Sprintf("An edit sends it under a new ID, with %s in %s", rule.NewID, rule.Place))
 	}
 	return lines
 }

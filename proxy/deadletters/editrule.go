@@ -29,6 +29,7 @@ type EditRule struct {
 	// Refusal says why the dead letter cannot be edited. It is "" if it can.
 	Refusal string `json:"refusal,omitempty"`
 	// NewID is the ID under which the message is sent, unless the new body has another. It is "" if the ID stays.
+	// Of a combined ID, it is only the part that changes.
 	NewID string `json:"new_id,omitempty"`
 	// Place is where NewID is written, in the syntax of DEDUP_ID_FROM.
 	Place string `json:"place,omitempty"`

@@ -104,7 +104,7 @@ func TestAConflictIsSentUnderANewIDAfterAConfirmation(t *testing.T) {
 
 		v.settle(v.post(address, append(form, "confirmed", page.field("confirmed"))...)).wants(200, "Sent ")
 		time.Sleep(time.Minute)
-		w.WantRequests(page.find(`under the ID (\S+)`) + " #1 200")
+		w.WantRequests(page.find(`under a new ID, with (\S+)`) + " #1 200")
 	})
 }
 

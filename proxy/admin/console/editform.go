@@ -76,7 +76,7 @@ func (p *deadLetterPage) editForm(lastAction *actionResult) g.Node {
 	effect := "It is sent under the same ID, and this dead letter is removed."
 	if rule.NewID != "" {
 		label = "Send under a new ID"
-		effect = "It is sent under the ID " + rule.NewID + " (" + rule.Place + "), and this dead letter is removed."
+		effect = "It is sent under a new ID, with " + rule.NewID + " in " + rule.Place + ", and this dead letter is removed."
 	}
 
 	form := h.Form(h.Method("post"), h.Action(withQuery(p.url("edit"), "id", p.detail.ID)),

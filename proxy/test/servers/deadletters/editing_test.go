@@ -118,7 +118,7 @@ func TestEditSendsOnlyWhatWasAskedFor(t *testing.T) {
 		},
 		"a caution comes before the editor": func(s terminal) {
 			s.add("", "", "BAD", amqp.Table{"x-rabbitonce-attempts": int64(3)})
-			s.find(s.edit("echo opened"), "(?s)(unknown outcome.*under the new ID.*opened)")
+			s.find(s.edit("echo opened"), "(?s)(unknown outcome.*sends it under a new ID.*opened)")
 		},
 		"a blank body is refused": func(s terminal) {
 			s.add("a", "", "BAD\n", nil)

@@ -157,7 +157,7 @@ func TestEditAnnouncesOnlyTheIDThatItUses(t *testing.T) {
 
 	world.RunCase(t, "the same correction", world.Options{}, func(t *testing.T, w *world.World) {
 		leaveTwin(w)
-		must.Contain(t, w.Command("dead-letters", "show", world.Queue, "--id", "a").Stdout, "under the new ID", "keeps its ID")
+		must.Contain(t, w.Command("dead-letters", "show", world.Queue, "--id", "a").Stdout, "sends it under a new ID", "keeps its ID")
 
 		output := runWithInput(w, editFromInput, namedOrder, 0)
 		time.Sleep(time.Minute)
@@ -173,7 +173,7 @@ func TestEditAnnouncesOnlyTheIDThatItUses(t *testing.T) {
 		output := runWithInput(w, editFromInput, `{"name":"Ann"}`, 0)
 		time.Sleep(time.Minute)
 
-		must.Contain(t, output, "under the new ID "+w.Requests()[2].ID)
+		must.Contain(t, output, "under a new ID, with "+w.Requests()[2].ID)
 		must.Omit(t, output, "keeps its ID")
 	})
 
@@ -194,6 +194,19 @@ func TestEditAnnouncesOnlyTheIDThatItUses(t *testing.T) {
 		output := runWithInput(w, "dead-letters edit orders --reason missing-id --file - --no-backup", `{"id":"chosen"}`, 0)
 
 		must.Contain(t, output, "with the ID chosen")
-		must.Omit(t, output, "under the new ID")
+		must.Omit(t, output, "sends it under a new ID")
+	})
+
+	combined := world.Options{Environ: []string{"DEDUP_ID_FROM=json:/shop+json:/id"}}
+	world.RunCase(t, "an ID of several parts", combined, func(t *testing.T, w *world.World) {
+		deadLetterWith(w, "", `{"shop":"north"}`)
+
+		output := runWithInput(w, "dead-letters edit orders --reason missing-id --keep-body --no-backup", "", 0)
+		time.Sleep(time.Minute)
+
+		w.Want("requests", len(w.Requests()), 1)
+		sentID := w.Requests()[0].ID
+		newPart := strings.TrimPrefix(sentID, "north+")
+		must.Contain(t, output, "under a new ID, with "+newPart+" in json:/id", "with the ID north+"+newPart)
 	})
 }
