@@ -196,7 +196,10 @@ func lastTryText(last status.RecentFailure, now time.Time) string {
 	}
 	const explanation = "The record belongs to the message that came first. " +
 		"Another message, with the same ID and a different body, routing key or type, "
-	return explanation + event + " (conflict). " + failure.ConflictAdvice
+
+	// The replica does not learn that an operator has settled the dead letter.
+	const mayBeSettled = ". If the dead letter is gone, someone may have done so already: check in the service first"
+	return explanation + event + " (conflict). " + failure.ConflictAdvice + mayBeSettled
 }
 
 // failureText returns the reason for a failure and the service's response, escaped for a terminal.

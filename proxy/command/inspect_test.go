@@ -36,6 +36,7 @@ func TestInspectTellsTwoMessagesWithOneIDApart(t *testing.T) {
 	unsent := failure.Failure{Kind: failure.Unsent, Reason: dedup.ReasonConflict}
 	conflict := status.RecentFailure{At: now.Add(-5 * time.Second), Why: failure.DeadLetterPrefix + unsent.String()}
 	must.Contain(t, lastTryText(conflict, now), "the message that came first", "routing key or type, was dead-lettered 5s ago", "new ID")
+	must.Contain(t, lastTryText(conflict, now), "If the dead letter is gone, someone may have done so already")
 	conflict.Why += failure.UnpublishedSuffix
 	must.Contain(t, lastTryText(conflict, now), "routing key or type, is being dead-lettered")
 	must.Contain(t, lastTryText(status.RecentFailure{At: now, Why: "fail (status 500)"}, now), "without success: fail (status 500)")
