@@ -14,7 +14,7 @@ import (
 // cannot import: the port lies below Linux's ephemeral range, so no connection takes it while its server is down, and an abstract
 // Unix socket keeps other tests away.
 func freePort() (string, error) {
-	const lowest, highest = 10000, 32000
+	const lowest, highest = 10081, 32000
 	syscall.ForkLock.RLock() // or a server that is being started would keep the probe until its exec
 	defer syscall.ForkLock.RUnlock()
 	for range 500 {

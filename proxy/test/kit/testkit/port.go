@@ -13,9 +13,9 @@ import (
 )
 
 // Ports are taken from below Linux's ephemeral range (32768 and up): the port of a server that is down for a while must not
-// become the source port of an outgoing connection.
+// become the source port of an outgoing connection. They lie above 10080, the highest port that browsers refuse to open.
 const (
-	lowestPort  = 10000
+	lowestPort  = 10081
 	highestPort = 32000
 )
 
@@ -29,12 +29,14 @@ type port struct {
 
 func reservePort() (port, error) {
 	for range 500 {
-		if p, err := takePort(lowestPort + rand.IntN(highestPort-lowestPort)); err == nil {
+		if p, err := takePort(randomPort()); err == nil {
 			return p, nil
 		}
 	}
 	return port{}, errors.New("reserve port: no free loopback port found")
 }
+
+func randomPort() int { return lowestPort + rand.IntN(highestPort-lowestPort) }
 
 // takePort reserves this port, for a server that needs a fixed address.
 func takePort(number int) (port, error) {

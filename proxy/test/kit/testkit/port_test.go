@@ -18,6 +18,17 @@ func TestReservedPortsDiffer(t *testing.T) {
 	}
 }
 
+func TestPortsAreNeitherRefusedByBrowsersNorEphemeral(t *testing.T) {
+	const lastRefused, firstEphemeral = 10080, 32768
+
+	for range 1_000_000 {
+		number := randomPort()
+		if number <= lastRefused || number >= firstEphemeral {
+			t.Fatalf("port %d was chosen", number)
+		}
+	}
+}
+
 func TestAPortHasOneLockUntilItIsReleased(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("compares both kinds of lock, and only Linux has both")
