@@ -170,7 +170,13 @@ func (c *chromium) next(ctx context.Context, wanted func(message) bool) (message
 func (c *chromium) open(t *testing.T, url string) {
 	t.Helper()
 	c.events = nil
-	c.must(t, "Page.navigate", map[string]any{"url": url}, nil)
+
+	var navigation struct{ ErrorText string }
+	c.must(t, "Page.navigate", map[string]any{"url": url}, &navigation)
+	if navigation.ErrorText != "" {
+		t.Fatalf("open %s: %s", url, navigation.ErrorText)
+	}
+
 	loaded := func(m message) bool { return m.Method == "Page.loadEventFired" }
 	if !slices.ContainsFunc(c.events, loaded) {
 		_, err := c.next(t.Context(), loaded)
