@@ -5,7 +5,6 @@ func policy(shopURL string) []string {
 	return []string{
 		`FORWARD_BODY=json:{"messageId":"{id}","amount":{json:/amount},"note":"{mark}"}`,
 		"FORWARD_STATUS_DONE=201",
-		"FORWARD_STATUS_UNKNOWN=499-599",
 		"FORWARD_ON_UNKNOWN=lookup",
 		"FORWARD_LOOKUP_URL=" + shopURL + "/orders?search={mark}",
 		"FORWARD_LOOKUP_TEXT={mark}",
