@@ -48,7 +48,8 @@ func (p *post) finishSuccess(conn *conn, response *http.Response, body *bodyRead
 	}
 
 	fatal := fastcgi.NewFatalFinder(maxFatalReport) // PHP prints its errors last
-	whole := io.TeeReader(io.MultiReader(bytes.NewReader(read), body), fatal)
+	var jsonError falsesuccess.JSONErrorFinder      // GraphQL puts its errors behind the data
+	whole := io.TeeReader(io.MultiReader(bytes.NewReader(read), body), io.MultiWriter(fatal, &jsonError))
 
 	found := p.scanForFailText(response.StatusCode, response.Header, whole)
 	_, err := io.Copy(io.Discard, whole)
@@ -56,7 +57,9 @@ func (p *post) finishSuccess(conn *conn, response *http.Response, body *bodyRead
 		return err
 	}
 
-	if !falsesuccess.StartsLikeJSON(start) { // which may quote a report
+	if falsesuccess.StartsLikeJSON(start) { // which may quote a report of PHP
+		p.lateJSONError = jsonError.Found()
+	} else {
 		p.lateFatal = fatal.Report()
 	}
 

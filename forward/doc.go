@@ -39,7 +39,7 @@
 //
 //   - [Done]: the service has done the work.
 //   - [Defer]: it asks for the message later, as with 429 or 503. Result.RetryAfter has the delay, if it named one.
-//   - [Fail]: this attempt failed, as with 500, and another may succeed.
+//   - [Fail]: this attempt failed, as with 404, and another may succeed.
 //   - [Reject]: no attempt will succeed, as with 400.
 //   - [Unreachable]: the service got no request, so it is safe to send again.
 //   - [Unknown]: the work may have been done, as after a timeout, a 502, or a 2xx that StatusDone lacks. If you send the
@@ -54,7 +54,8 @@
 //
 // Post sends at once, and only once. Retries are up to the caller, and so is keeping to Config.Rate, Config.Concurrency,
 // Config.OnUnknown and Config.UnknownMax. Choose [UnknownRetry] only for a service that skips repeats. Under every other
-// policy, Post also returns Unknown for an error that came late, or from the web server.
+// policy, Post also returns Unknown for an error that came late, or from the web server. Under [UnknownDeadLetter] and
+// [UnknownLookup], it does so for every error that can follow saved work, such as 500.
 //
 // With a claim of package dedup, set Request.Attempt to claim.Record.Attempts, Request.OutcomeUnknown to
 // claim.Record.EverUnknown, and Request.Lease to claim.Lease. Then end the claim by the outcome: with Succeed after Done,

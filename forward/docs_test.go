@@ -111,7 +111,7 @@ func TestDocsHeaders(t *testing.T) {
 	header := headersOf(client, &Request{
 		Exchange: "e", RoutingKey: "r", IdempotencyKey: "i", Attempt: 1, OutcomeUnknown: true, ReportURL: "u",
 		MessageID: "m", CorrelationID: "c", Type: "t", AppID: "a", ReplyTo: "r", ContentEncoding: "gzip",
-		Timestamp: time.Unix(1, 0), Priority: 1, Redelivered: true,
+		Timestamp: time.Unix(1, 0), Priority: 1, Redelivered: true, ContentType: "application/json",
 		Headers: map[string]any{"<name>": 1, "name": 1, "traceparent": "a", "tracestate": "b", "baggage": "c"},
 	})
 	sent := []string{"Content-Length"}

@@ -43,7 +43,7 @@ func (p *post) signOf(answer *falsesuccess.Answer) falsesuccess.Sign {
 	answer.SaysDone = action.outcome == Done
 	answer.UnknownAction = action.unknownWord
 	answer.HasDoneText = p.client.config.DoneText != "" // an answer that lacks it is no success
-	answer.ListsDone = len(p.client.config.StatusDone) > 0
+	answer.TrustsAll2xx = p.client.outcomes.trustsAll2xx
 	answer.IsReply = p.request.KeepAnswer
 	answer.JobOffered = p.request.ReportURL != ""
 
@@ -58,6 +58,7 @@ func (p *post) checkSuccess(result *Result, answer falsesuccess.Answer) {
 
 	body := answer.Body
 	answer.Status = result.Status
+	answer.LateError = p.lateJSONError
 	if answer.Header.Get("Content-Encoding") != "" {
 		answer.Body = readable.Decode(answer.Header, body, maxAnswerBody)
 	}

@@ -77,6 +77,8 @@ func TestASuccessThatLooksLikeAnErrorIsUnknown(t *testing.T) {
 	const errorBody = `{"error":"out of stock"}`
 	withDoneText := func(c *Config) { c.DoneText = "noon" }
 	withFailText := func(c *Config) { c.FailText = "Fatal error" }
+	listingAll := func(c *Config) { c.StatusDone = Statuses{{200, 299}} }
+	listingAllBut202 := func(c *Config) { c.StatusDone = Statuses{{200, 201}, {203, 299}} }
 
 	for name, c := range map[string]struct {
 		body    string
@@ -91,7 +93,9 @@ func TestASuccessThatLooksLikeAnErrorIsUnknown(t *testing.T) {
 		"a page with the text":   {closedPage, Request{}, withDoneText, Done, ""},
 		"a page for a batch":     {closedPage, Request{Batch: 2}, unchanged, Done, ""}, // its caller finds no list
 		"an error":               {errorBody, Request{}, unchanged, Unknown, "out of stock"},
-		"an error, 200 listed":   {errorBody, Request{}, listingDone(200), Done, ""},
+		"an error, 200 listed":   {errorBody, Request{}, listingDone(200), Unknown, "out of stock"},
+		"an error, all listed":   {errorBody, Request{}, listingAll, Done, ""},
+		"an error, all but 202":  {errorBody, Request{}, listingAllBut202, Done, ""},
 		"an error as a reply":    {errorBody, Request{KeepAnswer: true}, unchanged, Done, ""},
 		"a fatal error":          {"noon" + fatalReport, Request{}, withDoneText, Unknown, "Out of memory"},
 		"a success with a false": {`{"id":7,"paid":false}`, Request{}, unchanged, Done, ""},
@@ -128,6 +132,22 @@ func TestAFatalErrorIsFoundAtTheEndOfALongAnswer(t *testing.T) {
 		result := post(progress + fatalReport)
 		checkOutcome(t, result, Unknown)
 		wantEqual(t, "the response", fatalReport, string(result.Response()))
+	}
+}
+
+func TestAnErrorIsFoundBehindLongData(t *testing.T) {
+	data := `{"data":[` + strings.Repeat(`{"errors":["a line's own"]},`, maxAnswerBody/10) + `{}]`
+
+	for _, form := range []string{"in one piece", "in chunks", "over FastCGI"} {
+		for end, want := range map[string]Outcome{`}`: Done, `,"errors":[]}`: Done, `,"errors":[{"message":"x"}]}`: Unknown} {
+			handler := answerIn(t, form, data+end)
+
+			url := newHTTPServer(t, handler).URL
+			if form == "over FastCGI" {
+				url = newFastCGIServer(t, handler)
+			}
+			wantEqual(t, form+", ending in "+end, want, newTestClient(t, url).Post(t.Context(), &Request{}).Outcome)
+		}
 	}
 }
 

@@ -35,13 +35,15 @@ func (c *Config) describeSign(sign falsesuccess.Sign) *FalseSuccess {
 		f.Remedy = c.ifWorkIsDone(textInLocation) + ". Otherwise renew the login in FORWARD_HEADERS, or set FORWARD_LOGIN_URL"
 	case falsesuccess.ErrorBody:
 		f.Problem = "the body of the answer reports an error"
-		f.Remedy = "If the service never reports its own errors with a 2xx, set " + c.allSuccesses() + ". " +
-			"Otherwise repair what the response shows. " +
-			"Only if such an error never follows saved work, set FORWARD_FAIL_TEXT to a text that only errors have, which retries them"
+		f.Remedy = "Repair what the response shows. " +
+			"Only if such an error never follows saved work, set FORWARD_FAIL_TEXT to a text that only errors have, which retries them. " +
+			"If the service only echoes the message, and never reports its own errors with a 2xx, set " + c.allSuccesses() +
+			": every error in JSON or XML with a 2xx then counts as done"
 	case falsesuccess.EmptyFromProxy:
 		f.Problem = "the answer is an empty 200 that seems to be Caddy's own"
 		f.Remedy = "Check that a route of Caddy matches the host and path of FORWARD_URL. " +
-			"If the service did the work, let it answer 204, or set " + c.allSuccesses() + ", with which Caddy's own 200 counts too"
+			"If the service did the work, let it answer 204, or use a newer Caddy, which adds Via. As a last resort, set " +
+			c.allSuccesses() + ", with which Caddy's own 200 and every error in JSON or XML with a 2xx count as done"
 	}
 	return f
 }
@@ -57,7 +59,7 @@ func (c *Config) ifWorkIsDone(doneText string) string {
 // allSuccesses returns the setting that lists every success. It leaves out the 202 that can accept a job.
 func (c *Config) allSuccesses() string {
 	if c.LongWork() {
-		return "FORWARD_STATUS_DONE=200,201,204"
+		return "FORWARD_STATUS_DONE=200-201,203-299"
 	}
 	return "FORWARD_STATUS_DONE=200-299"
 }

@@ -66,7 +66,12 @@ func (fastCGI) readAnswer(ctx context.Context, p *post, conn *conn) (result Resu
 
 	var failText []byte
 	answer, kept, err := p.readFastCGIAnswer(conn.reader, func(status int, header http.Header, body io.Reader) {
-		failText = p.scanForFailText(status, header, body)
+		var jsonError falsesuccess.JSONErrorFinder
+		whole := io.TeeReader(body, &jsonError)
+
+		failText = p.scanForFailText(status, header, whole)
+		_, _ = io.Copy(io.Discard, whole) //nolint:errcheck // the error comes again when the end record is read
+		p.lateJSONError = jsonError.Found()
 	})
 	if err != nil {
 		err = p.wrapError(ctx, "after the request began to be sent", err)

@@ -28,6 +28,8 @@ import (
 const (
 	queueHeader    = "RabbitMQ-Queue"
 	deadlineFormat = "2006-01-02T15:04:05.000Z07:00" // RFC 3339 with milliseconds
+	// acceptJSON makes frameworks such as Laravel answer 401 and 422 where they would redirect a browser.
+	acceptJSON = "application/json, */*;q=0.8"
 	// maxKey limits the Idempotency-Key, because services store it in a column of limited length.
 	maxKey = 512
 	// digestPrefix starts the key of an ID that is longer than maxKey.
@@ -68,7 +70,11 @@ func (c *Client) writeHeaders(w *headerWriter, headers *queueHeaders, r *Request
 
 	c.writeAttemptHeaders(w, r, deadline)
 	writeEnvelopeHeaders(w, r)
-	c.writeContentHeaders(w, headers.contentType, r)
+
+	contentType := c.writeContentHeaders(w, headers.contentType, r)
+	if contenttype.IsJSONType(contentType) && !headers.setsAccept && !c.reliesOnAnswerFormat(r) {
+		w.add("Accept", acceptJSON)
+	}
 
 	for _, header := range headers.dynamic {
 		// A key such as {queue}:{id} would be the same for all messages without an ID.
@@ -124,8 +130,8 @@ func writeEnvelopeHeaders(w *headerWriter, r *Request) {
 }
 
 // writeContentHeaders writes Content-Type and Content-Encoding, and warns of bodies that the service may misread.
-// customType comes from FORWARD_HEADERS, and replaces the message's type if it yields a valid one.
-func (c *Client) writeContentHeaders(w *headerWriter, customType template, r *Request) {
+// customType comes from FORWARD_HEADERS, and replaces the message's type if it yields a valid one. It returns the type.
+func (c *Client) writeContentHeaders(w *headerWriter, customType template, r *Request) string {
 	contentType, encoding := contenttype.Headers(r.ContentType, r.ContentEncoding, r.Body, c.config.ContentType)
 	if encoding == "" && c.config.Template == nil {
 		encoding = contenttype.CeleryEncoding(r.Headers, r.Body)
@@ -144,6 +150,12 @@ func (c *Client) writeContentHeaders(w *headerWriter, customType template, r *Re
 
 	w.add("Content-Type", c.config.withBodyCharset(contentType))
 	w.addNonEmpty("Content-Encoding", encoding)
+	return contentType
+}
+
+// reliesOnAnswerFormat reports whether a setting or a caller is fitted to the answer that the service gives without Accept.
+func (c *Client) reliesOnAnswerFormat(r *Request) bool {
+	return c.config.DoneText != "" || c.config.FailText != "" || c.config.StatusDone.HasRedirect() || r.KeepAnswer
 }
 
 // SentQueue returns the RabbitMQ-Queue that the service receives for a queue.

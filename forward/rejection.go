@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"time"
 )
 
@@ -32,10 +33,14 @@ const (
 	maxGathering = time.Second
 )
 
-// reviewRejection turns a rejection by status into a failure if the request's login has ended.
+// reviewRejection turns a rejection by status, or a form's redirect, into a failure if the request's login has ended.
 func (p *post) reviewRejection(ctx context.Context, result *Result) {
 	isBeyondDoubt := result.Requested != Unknown || result.Status == http.StatusPaymentRequired
-	if result.Outcome != Reject || isBeyondDoubt || p.client.health == nil {
+	if isBeyondDoubt || p.client.health == nil {
+		return
+	}
+	if result.Outcome != Reject {
+		p.reviewRedirect(ctx, result)
 		return
 	}
 
@@ -47,6 +52,31 @@ func (p *post) reviewRejection(ctx context.Context, result *Result) {
 	// The handler has just answered. A server error may still hide an ended session, but a plain queue keeps none.
 	isUnrelated := p.client.isPlain() && answer.Status >= http.StatusInternalServerError
 	result.HealthFails = !answer.passed && answer.err == nil && !answer.isRateLimited() && !isUnrelated
+}
+
+// reviewRedirect turns a form's redirect into a failure if the health check is sent to the same page, which must then be the
+// login. Any other denial proves nothing, because a session can end just after the form has saved.
+func (p *post) reviewRedirect(ctx context.Context, result *Result) {
+	isDoubted := result.Outcome == Unknown && result.Err == nil && !p.client.config.ListsStatus(result.Status)
+	path := pathOf(result.Location)
+	if !isDoubted || !isFormRedirect(result.Status) || path == "" {
+		return
+	}
+
+	answer := p.checkHealthAfterAnswer(ctx, result.Status)
+	healthLocation := p.client.redactLocation(answer.Header.Get("Location"))
+	if answer.deniesAccess() && is3xx(answer.Status) && pathOf(healthLocation) == path {
+		result.Outcome = Fail
+	}
+}
+
+// pathOf returns the path of a redirect's location, or "" if it has none.
+func pathOf(location string) string {
+	parsed, err := url.Parse(location)
+	if err != nil {
+		return ""
+	}
+	return parsed.Path
 }
 
 // reviewSuccess lets an error status count as done only if its session then passes the health check. FORWARD_STATUS_DONE

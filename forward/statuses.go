@@ -78,6 +78,16 @@ func (s Statuses) HasRedirect() bool {
 	return slices.ContainsFunc(redirects, s.contains)
 }
 
+// HasAll2xx reports whether the list has every 2xx. It may lack 202, which can accept a job instead.
+func (s Statuses) HasAll2xx() bool {
+	for status := http.StatusOK; is2xx(status); status++ {
+		if !s.contains(status) && status != http.StatusAccepted {
+			return false
+		}
+	}
+	return true
+}
+
 func (s Statuses) contains(status int) bool {
 	return slices.ContainsFunc(s, func(r statusRange) bool { return r.low <= status && status <= r.high })
 }
@@ -130,41 +140,6 @@ func (c *Config) checkStatuses() (problems []error) {
 	return problems
 }
 
-// outcomes builds the status table. A configured list replaces the default list of its outcome and overrides the other
-// defaults.
-func (c *Config) outcomes() statusTable {
-	defaultsReplaced := map[Outcome]bool{}
-	for _, list := range c.statusLists() {
-		defaultsReplaced[list.outcome] = len(list.statuses) > 0
-	}
-	// The answer to a batch lists its results in the body, and a 204 has no body. So for batches, the other 2xx stay
-	// successes even with FORWARD_STATUS_DONE=204.
-	if c.Batches() {
-		defaultsReplaced[Done] = false
-	}
-
-	var table statusTable
-	for status := lowestStatus; status <= highestStatus; status++ {
-		outcome, listed := c.listedOutcome(status)
-		if !listed {
-			outcome = defaultOutcome(status)
-			if defaultsReplaced[outcome] {
-				outcome = unlistedOutcome(status)
-			}
-			if c.searchesAfter(status) {
-				outcome = Unknown
-			}
-		}
-		table.byStatus[status-lowestStatus] = outcome
-	}
-
-	// Retry-After defers a 403 or 413, and a proxy's page can make a 503 unknown, unless the settings say otherwise.
-	table.defer413 = !c.ListsStatus(http.StatusRequestEntityTooLarge) && !defaultsReplaced[Defer]
-	table.defer403 = !c.ListsStatus(http.StatusForbidden) && !defaultsReplaced[Defer]
-	table.lists503 = c.ListsStatus(http.StatusServiceUnavailable)
-	return table
-}
-
 // ListsStatus reports whether any FORWARD_STATUS_* setting lists status.
 func (c *Config) ListsStatus(status int) bool {
 	_, listed := c.listedOutcome(status)
@@ -182,29 +157,10 @@ func (c *Config) listedOutcome(status int) (outcome Outcome, listed bool) {
 	return outcome, listed
 }
 
-// unlistedOutcome returns the outcome of a status that is in no list because a setting replaced its default list.
-func unlistedOutcome(status int) Outcome {
-	switch {
-	case is2xx(status):
-		return Unknown // the work was probably done
-	case status == statusClientClosed, status == http.StatusBadGateway, status == http.StatusGatewayTimeout:
-		return Unknown // a gateway reports that it does not know
-	default:
-		return Fail // retried, and finally dead-lettered
-	}
-}
+func is2xx(status int) bool { return status/100 == 2 }
 
-// statusTable holds the outcome of each status from lowestStatus to highestStatus.
-type statusTable struct {
-	byStatus [statusCount]Outcome
-	defer413 bool // Retry-After marks a 413 as temporary (RFC 9110, 15.5.14), unless the settings say otherwise
-	defer403 bool // likewise, because some rate limits answer 403
-	lists503 bool // a FORWARD_STATUS_* setting lists 503
-}
+func is3xx(status int) bool { return status/100 == 3 }
 
-func (t *statusTable) outcome(status int) Outcome {
-	if status < lowestStatus || status > highestStatus {
-		return Unknown
-	}
-	return t.byStatus[status-lowestStatus]
-}
+func is4xx(status int) bool { return status/100 == 4 }
+
+func is5xx(status int) bool { return status/100 == 5 }

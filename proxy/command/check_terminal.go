@@ -26,6 +26,10 @@ func showCheckReport(screen *terminal.Screen, report check.Report, envFile strin
 		case "warn":
 			warnings++
 		}
+
+		if row.Subject == check.SubjectRepeats { // it matters most, so it gets a paragraph of its own
+			screen.Print(terminal.Plain, "", "")
+		}
 		screen.PrintRow(row, subjectColumns)
 	}
 

@@ -93,8 +93,7 @@ func TestDefaultsAreNotWarnedOf(t *testing.T) {
 	for setting, warnings := range map[string]int{"SHUTDOWN_GRACE=": 0, "QUEUE_ORDERS_FORWARD_TIMEOUT=90s": 0, "SHUTDOWN_GRACE=30s": 1} {
 		cfg := configtest.Load(t, configtest.Env(setting))
 
-		const noteOnThePolicy = 1
-		if len(cfg.Warnings) != warnings || len(cfg.Notes) != noteOnThePolicy {
+		if len(cfg.Warnings) != warnings || len(cfg.Notes) != 0 {
 			t.Errorf("%s: warnings %q, notes %q", setting, cfg.Warnings, cfg.Notes)
 		}
 	}

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"net/http"
 	"strconv"
 	"strings"
 
@@ -50,13 +51,13 @@ func (c *Config) notePolicies(env *environment) {
 	queuesByNote := map[string][]string{}
 
 	for _, q := range c.Queues {
-		note := q.describePolicy() + c.describeUnguardedCrash(&q)
+		note := q.describePolicy() + q.describe500() + c.describeUnguardedCrash(&q)
 		notes = appendOnce(notes, note)
 		queuesByNote[note] = append(queuesByNote[note], q.Name)
 	}
 
 	for _, note := range notes {
-		c.Notes = append(c.Notes, nameQueues(queuesByNote[note])+": "+note)
+		c.RepeatNotes = append(c.RepeatNotes, nameQueues(queuesByNote[note])+": "+note)
 	}
 }
 
@@ -74,6 +75,22 @@ func (q *Queue) describePolicy() string {
 		return fmt.Sprintf("%sa message is sent again only if its work is not found (FORWARD_ON_UNKNOWN=%s)", unknown, policy)
 	default:
 		return fmt.Sprintf("%sa message becomes a dead letter and is not sent again (FORWARD_ON_UNKNOWN=%s)", unknown, policy)
+	}
+}
+
+// describe500 returns a sentence to append where a 500 decides between a repeat and a dead letter.
+func (q *Queue) describe500() string {
+	if q.Forward.OnUnknown != forward.UnknownDeadLetter {
+		return ""
+	}
+
+	switch q.Forward.OutcomeOf(http.StatusInternalServerError) {
+	case forward.Unknown:
+		return ". A 500 is an unknown outcome too, because it can follow saved work"
+	case forward.Fail, forward.Defer:
+		return ". A 500 is retried, which repeats any work that the service has saved before it"
+	default:
+		return ""
 	}
 }
 

@@ -67,18 +67,26 @@ func TestALimitOfResendsWithoutAPolicyWarns(t *testing.T) {
 func TestANoteSaysWhichPolicyHolds(t *testing.T) {
 	cfg := configtest.Load(t, envOf("QUEUES=a,b,c,d,e,f,g,mails QUEUE_MAILS_FORWARD_ON_UNKNOWN=retry"))
 
-	if len(cfg.Notes) != 2 {
-		t.Fatalf("notes %q, want one for each policy", cfg.Notes)
+	if len(cfg.RepeatNotes) != 2 {
+		t.Fatalf("notes %q, want one for each policy", cfg.RepeatNotes)
 	}
-	must.Contain(t, cfg.Notes[0], "queues a, b, c, d, e and 2 more: ", "FORWARD_ON_UNKNOWN=deadletter, the default")
-	must.Contain(t, cfg.Notes[1], "queue mails: ", "FORWARD_ON_UNKNOWN=retry")
+	must.Contain(t, cfg.RepeatNotes[0], "queues a, b, c, d, e and 2 more: ", "FORWARD_ON_UNKNOWN=deadletter, the default")
+	must.Contain(t, cfg.RepeatNotes[1], "queue mails: ", "FORWARD_ON_UNKNOWN=retry")
 }
 
 func TestTheNoteOnThePolicyPromisesNothingThatNeedsARecord(t *testing.T) {
 	unguarded := []string{"DEDUP_MODE=observe", "DEDUP_STORE=memory", "DEDUP_ON_MISSING_ID=forward", "DEDUP_ON_STORE_DOWN=forward"}
 	for _, setting := range unguarded {
-		must.Contain(t, strings.Join(configtest.Load(t, envOf(setting)).Notes, "\n"), "can still repeat a request, because of "+setting)
+		must.Contain(t, strings.Join(configtest.Load(t, envOf(setting)).RepeatNotes, "\n"), "can still repeat a request, because of "+setting)
 	}
 
-	must.Omit(t, strings.Join(configtest.Load(t, envOf("")).Notes, "\n"), "can still repeat")
+	must.Omit(t, strings.Join(configtest.Load(t, envOf("")).RepeatNotes, "\n"), "can still repeat")
+}
+
+func TestTheNoteSaysWhatFollowsA500WithoutAnInbox(t *testing.T) {
+	note := func(settings string) string { return configtest.Load(t, envOf(settings)).RepeatNotes[0] }
+
+	must.Contain(t, note(""), "A 500 is an unknown outcome")
+	must.Contain(t, note("FORWARD_STATUS_FAIL=500"), "A 500 is retried, which repeats")
+	must.Omit(t, note("FORWARD_ON_UNKNOWN=retry"), "500")
 }

@@ -111,7 +111,7 @@ func (l *Limiter) BrakeStatus() *status.Brake {
 		return nil
 	}
 
-	setup := l.setup
+	setup := l.Hints
 	setup.HasWorked = state.Proven
 	setup.HasSpokenHTTP = l.opts.HasSpokenHTTP()
 

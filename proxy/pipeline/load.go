@@ -1,6 +1,10 @@
 package pipeline
 
-import "rabbitonce/proxy/status/unknown"
+import (
+	"net/http"
+
+	"rabbitonce/proxy/status/unknown"
+)
 
 // addLoad adds the queue to the load of its service's address. The result is complete once all queues are built.
 func (w *wiring) addLoad() *unknown.Load {
@@ -20,5 +24,11 @@ func (w *wiring) addLoad() *unknown.Load {
 
 // limits returns the settings on which the advice on unknown outcomes depends.
 func (q *Queue) limits() unknown.Settings {
-	return unknown.Settings{Timeout: q.cfg.Forward.Timeout, Lease: q.cfg.Dedup.Lease, Grace: q.shared.Cfg.ShutdownGrace, Load: *q.load}
+	return unknown.Settings{
+		Timeout: q.cfg.Forward.Timeout,
+		Lease:   q.cfg.Dedup.Lease,
+		Grace:   q.shared.Cfg.ShutdownGrace,
+		Load:    *q.load,
+		For500:  q.loop.Limiter.Hints.ForServerError(http.StatusInternalServerError),
+	}
 }

@@ -3,6 +3,7 @@ package process
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -245,7 +246,7 @@ func (p *Process) reportBrokerAlarm(err error) {
 
 // Run consumes the queues until ctx ends, then shuts down. It waits for a broker, store or service that is unavailable.
 func (p *Process) Run(ctx context.Context) {
-	for _, note := range p.Cfg.Notes {
+	for _, note := range slices.Concat(p.Cfg.Notes, p.Cfg.RepeatNotes) {
 		p.Log.Info(note)
 	}
 	for _, text := range p.Cfg.Warnings {

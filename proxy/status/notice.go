@@ -133,7 +133,7 @@ var Conditions = slices.Concat(holds, []Condition{
 	{"unrecorded", SeverityWarning, unrecordedResults, "runbooks/RabbitonceUnrecorded.md"},
 	{"unclaimable", SeverityWarning, unclaimableMessages, "runbooks/RabbitonceUnclaimable.md"},
 	{"set-aside", SeverityWarning, setAsideMessages, "5-reference/sizing.md#large-messages"},
-	{"unlisted-2xx", SeverityWarning, unlistedAnswers, "3-run/troubleshooting.md#work-is-done-twice"},
+	{"unlisted-2xx", SeverityWarning, unlistedAnswers, "5-reference/http.md#changing-what-a-status-means"},
 	{"resent", SeverityWarning, slowResend, "runbooks/RabbitonceUnknownOutcomes.md"},
 	{"hanging", SeverityWarning, hangingRequests, "3-run/troubleshooting.md#it-is-slow"},
 	{"slow-failures", SeverityWarning, slowFailures, "3-run/troubleshooting.md#it-is-slow"},

@@ -78,11 +78,16 @@ func meansUTF8(contentType, charset string) bool {
 
 func isJSONOrFormType(contentType string) bool {
 	mediaType, _, _ := strings.Cut(contentType, ";")
+	return IsJSONType(mediaType) || strings.EqualFold(strings.TrimSpace(mediaType), "application/x-www-form-urlencoded")
+}
+
+// IsJSONType reports whether a content type is application/json or one of its likes.
+func IsJSONType(contentType string) bool {
+	mediaType, _, _ := strings.Cut(contentType, ";")
 	mediaType = strings.TrimSpace(mediaType)
 
 	suffixStart := len(mediaType) - len("json")
-	endsInJSON := suffixStart >= 0 && strings.EqualFold(mediaType[suffixStart:], "json")
-	return endsInJSON || strings.EqualFold(mediaType, "application/x-www-form-urlencoded")
+	return suffixStart >= 0 && strings.EqualFold(mediaType[suffixStart:], "json")
 }
 
 // findCharset returns the bounds of the charset parameter's value, including any quotes, or 0, 0 without that

@@ -34,11 +34,12 @@ type Answer struct {
 	IsCut     bool   // Body may be only the start
 	Stderr    []byte // FastCGI only
 	Fatal     bool   // PHP reported a fatal error outside Body
+	LateError bool   // the JSON that Body begins reports an error further on
 
 	SaysDone      bool // in Delivery-Action
 	UnknownAction bool // Delivery-Action has an unknown word
 	HasDoneText   bool // FORWARD_DONE_TEXT has confirmed the work
-	ListsDone     bool // FORWARD_STATUS_DONE is set
+	TrustsAll2xx  bool // FORWARD_STATUS_DONE lists every 2xx
 	IsReply       bool // a caller gets the answer, and an error is a valid reply
 	JobOffered    bool // the request allowed long work
 }
@@ -58,7 +59,7 @@ func (a *Answer) Sign() Sign {
 		return DoneBesideError
 	}
 
-	if a.SaysDone || a.HasDoneText || a.Status == http.StatusCreated { // only a handler answers like this
+	if a.SaysDone || a.HasDoneText { // only a handler answers like this
 		return None
 	}
 
@@ -69,14 +70,14 @@ func (a *Answer) Sign() Sign {
 		return None
 	case a.hasEarlyOutput(text):
 		return EarlyOutput
-	case isWebPage(text):
+	case isWebPage(text) && a.Status != http.StatusCreated: // no login or maintenance page has that status
 		return WebPage
 	}
 
 	switch {
-	case a.ListsDone, a.IsReply:
+	case a.TrustsAll2xx, a.IsReply:
 		return None
-	case isXMLFault(text), isJSONError(text):
+	case isXMLFault(text), isJSONError(text), a.LateError:
 		return ErrorBody
 	case a.isEmptyFromProxy():
 		return EmptyFromProxy

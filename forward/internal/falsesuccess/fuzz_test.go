@@ -39,6 +39,14 @@ func FuzzSign(f *testing.F) {
 			t.Fatalf("of source code, %q would be shown", before)
 		}
 
+		var finder JSONErrorFinder
+		for i := range body {
+			finder.scan(body[i : i+1])
+		}
+		if finder.Found() != isJSONError(body) {
+			t.Fatal("JSON is judged differently if it arrives byte by byte")
+		}
+
 		if want, isComparable := signByDecoder(body); isComparable && sign != want {
 			t.Fatalf("the sign is %d, and %d by encoding/json", sign, want)
 		}
@@ -52,25 +60,69 @@ func signByDecoder(body []byte) (sign Sign, isComparable bool) {
 		return None, false
 	}
 
-	decoder := json.NewDecoder(bytes.NewReader(body))
-	decoder.UseNumber()
-	if first, err := decoder.Token(); err != nil || first != json.Delim('{') {
-		return None, true
+	var list []json.RawMessage
+	isList := json.Unmarshal(body, &list) == nil
+	if !isList {
+		list = []json.RawMessage{body}
 	}
 
+	for _, element := range list {
+		object, isComparable := decodeObject(element)
+		_, isRPC := object["jsonrpc"]
+
+		switch {
+		case !isComparable:
+			return None, false
+		case isList && !isRPC:
+			return None, true
+		case isErrorObject(object):
+			return ErrorBody, true
+		}
+	}
+	return None, true
+}
+
+// decodeObject returns nil for any other value. A repeated or very long name is not comparable.
+func decodeObject(text []byte) (object map[string]any, isComparable bool) {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	if first, err := decoder.Token(); err != nil || first != json.Delim('{') {
+		return nil, true
+	}
+
+	object = map[string]any{}
+	seen := map[string]bool{}
 	for decoder.More() {
 		token, err := decoder.Token()
 		name, isName := token.(string)
 
 		var value any
 		if err != nil || !isName || decoder.Decode(&value) != nil {
-			return None, false
+			return nil, false
 		}
-		if isErrorMember(lowerASCII(name), value) {
-			return ErrorBody, true
+		if seen[lowerASCII(name)] || len(name) > keptOfMember/3 || strings.ContainsAny(name, "\"\\") {
+			return nil, false
 		}
+		seen[lowerASCII(name)] = true
+		object[name] = value
 	}
-	return None, true
+	return object, true
+}
+
+func isErrorObject(object map[string]any) bool {
+	var hasCode, hasMessage bool
+	for name, value := range object {
+		name = lowerASCII(name)
+		if isErrorMember(name, value) {
+			return true
+		}
+
+		hasCode = hasCode || name == "code" && isErrorNumber(value)
+		hasMessage = hasMessage || strings.HasSuffix(name, "message") || strings.HasSuffix(name, "msg")
+	}
+
+	_, hasErrorMessage := object["errorMessage"]
+	return hasCode && hasMessage || hasErrorMessage && !isEmptyValue(object["errorType"])
 }
 
 func isErrorMember(name string, value any) bool {
@@ -79,11 +131,19 @@ func isErrorMember(name string, value any) bool {
 		return !isEmptyValue(value)
 	case "success", "ok":
 		return value == false
+	case "statuscode":
+		return isErrorNumber(value)
 	case "status":
-		text, _ := value.(string) // any other value is no failure
-		return text == "RETRY" || text == "DROP" || lowerASCII(text) == "error" || lowerASCII(text) == "fail"
+		text, _ := value.(string) // any other value has no word of failure
+		return text == "RETRY" || text == "DROP" || lowerASCII(text) == "error" || lowerASCII(text) == "fail" || isErrorNumber(value)
 	}
 	return false
+}
+
+func isErrorNumber(value any) bool {
+	text, _ := value.(json.Number) // any other value gives an error below
+	number, err := text.Int64()
+	return err == nil && 400 <= number && number <= 599
 }
 
 func isEmptyValue(value any) bool {

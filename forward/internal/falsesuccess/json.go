@@ -1,11 +1,10 @@
 package falsesuccess
 
 import (
+	"bytes"
+
 	"rabbitonce/forward/internal/ascii"
 )
-
-// The functions in this file read JSON in place. encoding/json would allocate for every success, and would refuse the
-// start of a long error. They do not validate: on other text they return nonsense, but they end.
 
 // StartsLikeJSON reports whether a body begins with an object, a list or a string.
 func StartsLikeJSON(body []byte) bool {
@@ -13,102 +12,75 @@ func StartsLikeJSON(body []byte) bool {
 	return len(text) > 0 && (text[0] == '{' || text[0] == '[' || text[0] == '"')
 }
 
-// isJSONError reports whether the text is an object whose top level says that the call failed.
+// isJSONError reports whether the text is JSON whose top level says that the call failed.
 func isJSONError(text []byte) bool {
-	rest, hasMember := cutToken(text, '{')
+	var finder JSONErrorFinder
+	finder.scan(text)
+	return finder.Found()
+}
 
-	for hasMember {
-		name, afterName := cutValue(rest)
-		afterColon, hasColon := cutToken(afterName, ':')
-		if !hasColon {
-			return false
-		}
+// members is what the members of one object have shown so far.
+type members struct {
+	hasError        bool
+	hasErrorCode    bool // accounts and products have codes too, so it needs a message beside it
+	hasMessage      bool
+	hasErrorType    bool // with hasErrorMessage, this is how AWS Lambda reports an exception
+	hasErrorMessage bool
+	isRPC           bool
+}
 
-		value, afterValue := cutValue(afterColon)
-		if reportsError(name, value) {
-			return true
-		}
-		rest, hasMember = cutToken(afterValue, ',')
+// add notes a member. Its name has no quotes, and a long value is cut.
+func (m *members) add(name, value []byte) {
+	switch {
+	case ascii.EqualFold(name, "code"):
+		m.hasErrorCode = isErrorStatus(value)
+	case string(name) == "jsonrpc":
+		m.isRPC = true
+	case string(name) == "errorType":
+		m.hasErrorType = !isEmpty(value)
+	case hasSuffixFold(name, "message"), hasSuffixFold(name, "msg"):
+		m.hasMessage = true
+		m.hasErrorMessage = m.hasErrorMessage || string(name) == "errorMessage"
+	case reportsError(name, value):
+		m.hasError = true
 	}
-	return false
+}
+
+func (m *members) showError() bool {
+	return m.hasError || m.hasErrorCode && m.hasMessage || m.hasErrorType && m.hasErrorMessage
 }
 
 // reportsError reports whether a member is an error of JSON-RPC, GraphQL, JSend, Dapr or their likes. The status
 // "failed" is none: that is how an API describes a payment that it has recorded.
 func reportsError(name, value []byte) bool {
 	switch {
-	case ascii.EqualFold(name, `"error"`), ascii.EqualFold(name, `"errors"`):
+	case ascii.EqualFold(name, "error"), ascii.EqualFold(name, "errors"):
 		return !isEmpty(value)
-	case ascii.EqualFold(name, `"success"`), ascii.EqualFold(name, `"ok"`):
+	case ascii.EqualFold(name, "success"), ascii.EqualFold(name, "ok"):
 		return string(value) == "false"
-	case ascii.EqualFold(name, `"status"`):
+	case ascii.EqualFold(name, "statusCode"):
+		return isErrorStatus(value)
+	case ascii.EqualFold(name, "status"):
 		isDaprFailure := string(value) == `"RETRY"` || string(value) == `"DROP"`
-		return isDaprFailure || ascii.EqualFold(value, `"error"`) || ascii.EqualFold(value, `"fail"`)
+		return isDaprFailure || isErrorStatus(value) || ascii.EqualFold(value, `"error"`) || ascii.EqualFold(value, `"fail"`)
 	}
 	return false
+}
+
+// isErrorStatus reports whether a value is a number from 400 to 599.
+func isErrorStatus(value []byte) bool {
+	return len(value) == 3 && (value[0] == '4' || value[0] == '5') && ascii.IsDigit(value[1]) && ascii.IsDigit(value[2])
 }
 
 // isEmpty reports whether a value is one by which services say that there is no error.
 func isEmpty(value []byte) bool {
 	switch string(value) {
-	case "null", "false", "0", "0.0", `""`, `"0"`:
+	case "null", "false", "0", "0.0", `""`, `"0"`, "{}", "[]":
 		return true
 	}
-
-	isContainer := len(value) >= 2 && (value[0] == '{' || value[0] == '[')
-	return isContainer && len(skipSpace(value[1:])) == 1 // only its end follows
+	return false
 }
 
-// cutToken skips white space and the given character, and reports whether that came next.
-func cutToken(text []byte, token byte) (rest []byte, found bool) {
-	text = skipSpace(text)
-	if len(text) == 0 || text[0] != token {
-		return text, false
-	}
-	return text[1:], true
+func hasSuffixFold(text []byte, suffix string) bool {
+	return len(text) >= len(suffix) && bytes.EqualFold(text[len(text)-len(suffix):], []byte(suffix))
 }
-
-// cutValue cuts off the first value, as it is written. A value that breaks off takes all of the text.
-func cutValue(text []byte) (value, rest []byte) {
-	text = skipSpace(text)
-	depth := 0
-
-	for at := 0; at < len(text); at++ {
-		c := text[at]
-		endsValue := c == ',' || c == ':' || c == '}' || c == ']' || isSpace(c)
-
-		switch {
-		case depth == 0 && endsValue:
-			return text[:at], text[at:]
-		case c == '"':
-			at = closingQuote(text, at)
-		case c == '{', c == '[':
-			depth++
-		case c == '}', c == ']':
-			depth--
-		}
-	}
-	return text, nil
-}
-
-// closingQuote returns the position at which a string ends, or the length of the text if it breaks off.
-func closingQuote(text []byte, opening int) int {
-	for at := opening + 1; at < len(text); at++ {
-		switch text[at] {
-		case '"':
-			return at
-		case '\\':
-			at++
-		}
-	}
-	return len(text)
-}
-
-func skipSpace(text []byte) []byte {
-	for len(text) > 0 && isSpace(text[0]) {
-		text = text[1:]
-	}
-	return text
-}
-
-func isSpace(c byte) bool { return c == ' ' || c == '\n' || c == '\r' || c == '\t' }

@@ -111,6 +111,7 @@ func Run(ctx context.Context, environ []string, version string, options Options)
 
 	findings := dropRepeats(inParallel(checks))
 	findings = append(findings, adviseOnWorkers(cfg.Queues, findings)...)
+	findings = append(findings, noteRepeats(cfg)...)
 
 	report := newReport(findings)
 	switch {

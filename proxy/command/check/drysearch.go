@@ -164,9 +164,6 @@ func (d drySearch) uncountedRemedy(result forward.Result) string {
 		return "set " + setup.SuccessSettings(result)
 	case result.Outcome == forward.Unknown:
 		return "read in the service's log why it fails after its work"
-	case !d.queue.Forward.ListsStatus(result.Status):
-		return "set FORWARD_STATUS_UNKNOWN=" + safeUnknownList(d.client, &d.queue.Forward, result.Status) +
-			", and read in the service's log why it fails after its work"
 	}
 	return fmt.Sprintf("add %d to FORWARD_STATUS_UNKNOWN, and read in the service's log why it fails after its work", result.Status)
 }

@@ -16,10 +16,14 @@ func countsAsSuccess(client *forward.Client, cfg *forward.Config, status int) bo
 	return client.OutcomeOf(status) == forward.Done && !cfg.Batches() && !needsText
 }
 
-const require204FromHandler = "a 200 counts as success unless it looks like an error, which an error in plain text does not: " +
-	"set FORWARD_STATUS_DONE to the service's status for success, and FORWARD_DONE_TEXT if that is 200. " +
-	"That text must be printed after the work is saved and within the first 64 KiB. " +
-	"Or let the handler answer 204 after its commit, and then set FORWARD_STATUS_DONE=204"
+const (
+	errorsInText = "a 200 counts as success unless it looks like an error, which an error in plain text does not: "
+	errorsInJSON = "a 200 counts as success even with an error in JSON, XML or plain text, because FORWARD_STATUS_DONE lists every 2xx: "
+
+	require204FromHandler = "set FORWARD_STATUS_DONE to the service's status for success, and FORWARD_DONE_TEXT if that is 200. " +
+		"That text must be printed after the work is saved and within the first 64 KiB. " +
+		"Or let the handler answer 204 after its commit, and then set FORWARD_STATUS_DONE=204"
+)
 
 const require201FromHandler = "a 200 counts as success and becomes the reply, even with an error in JSON or plain text: " +
 	"let the handler answer 201 with a reply and 204 without, and then set FORWARD_STATUS_DONE=201,204"
@@ -38,7 +42,10 @@ func suggest204(subject findingSubject, client *forward.Client, queue *config.Qu
 		if queue.ReplyTo.Enabled() {
 			return []finding{subject.info(require201FromHandler)}
 		}
-		return []finding{subject.info(require204FromHandler)}
+		if cfg.StatusDone.HasAll2xx() {
+			return []finding{subject.info(errorsInJSON + require204FromHandler)}
+		}
+		return []finding{subject.info(errorsInText + require204FromHandler)}
 	}
 
 	// A service that was not written for rabbitonce has no health path that answers 204.

@@ -73,9 +73,6 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 	findings = append(findings, noteLookupOfPut(subject, &queue)...)
 	findings = append(findings, suggest204(subject, client, &queue)...)
 
-	if options.dryRequest || callsApplication(cfg) {
-		findings = append(findings, noteRetriedErrors(subject, client, cfg)...)
-	}
 	if options.dryRequest {
 		findings = append(findings, checkHealthNeedsLogin(ctx, subject, client, cfg)...)
 		findings = append(findings, checkBody(ctx, subject, &queue, options.dryBody)...)

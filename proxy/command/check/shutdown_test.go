@@ -18,7 +18,7 @@ func TestCheckSaysHowLongTheSupervisorMustWaitForADerivedGrace(t *testing.T) {
 		cfg := configtest.Load(t, configtest.Env(strings.Fields(settings)...))
 		report := newReport(checkConfig(cfg, nil))
 
-		must.Equal(t, "the worst level with "+settings, levelInfo, report.Worst)
+		must.Equal(t, "a warning with "+settings, false, report.Worst >= levelWarn)
 		must.Equal(t, "a line with "+settings, want != "", strings.Contains(report.String(), "supervisor"))
 		must.Contain(t, report.String(), want)
 	}

@@ -127,6 +127,7 @@ func (o Options) queueSettings(flag, url string) (config.Queue, error) {
 	// Package config requires a broker and a store. Neither is used.
 	environ := []string{
 		"RABBITMQ_URL=amqp://unused.invalid", "DEDUP_STORE=memory", "QUEUES=" + config.FormatQueueList(o.queueName()), "FORWARD_URL=" + url,
+		"FORWARD_ON_UNKNOWN=retry", // which the handler is tested for, and under which its 500 and 409 ask for a retry
 	}
 	for _, variable := range o.Environ {
 		if requestSetting.MatchString(variable) && !addressSetting.MatchString(variable) {

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"rabbitonce/dedup"
+	"rabbitonce/forward"
 	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/status/cause"
 	"rabbitonce/proxy/status/failure"
@@ -19,6 +20,9 @@ const maxResponseBytes = 1 << 10
 
 // rejectedWithoutResponse is the cause of a dead letter that was made from the record alone, which holds no response.
 const rejectedWithoutResponse = "duplicate of a rejected message, or the response was not kept"
+
+// unlistedSuccess begins the cause of a dead letter whose answer was a complete 2xx.
+const unlistedSuccess = "FORWARD_STATUS_DONE lacks this status"
 
 // Kind is what the dead letters of one group have in common.
 type Kind struct {
@@ -59,7 +63,7 @@ func (k Kind) Key() string {
 // Cause returns the error that the service's response names, or else the error of the request, shortened for a list.
 func Cause(dead republish.DeadLetter) string { return shortenCause(withoutAdvice(fullCause(dead))) }
 
-// withoutAdvice leaves out the advice in the error of a conflict or a missing ID, which a list would repeat in every row.
+// withoutAdvice leaves out the advice in the error of a conflict, a missing ID or a doubted answer, which a list would repeat.
 // The advice for a missing ID is the only long text that follows the places of DEDUP_ID_FROM.
 func withoutAdvice(text string) string {
 	const maxExplanation = 100
@@ -67,6 +71,12 @@ func withoutAdvice(text string) string {
 	places, rest, _ := strings.Cut(text, "): ")
 	if strings.HasPrefix(places, "the message has no ID") && len(rest) > maxExplanation {
 		return places + ")"
+	}
+
+	for _, doubt := range []error{forward.ErrServerError, forward.ErrFormRedirect, forward.ErrLateError} {
+		if strings.HasPrefix(text, doubt.Error()+". ") {
+			return doubt.Error()
+		}
 	}
 	return strings.TrimSuffix(text, ". "+failure.ConflictAdvice)
 }
@@ -81,7 +91,13 @@ func fullCause(dead republish.DeadLetter) string {
 	}
 
 	bounded := firstBytes([]byte(text), maxResponseBytes) // an imported dead letter may have a longer header
-	return cause.Of(string(bounded))
+	line := cause.Of(string(bounded))
+
+	isUnlisted2xx := Status(dead)/100 == 2 && dead.Reason == dedup.ReasonUnknownOutcome.String() && Annotation(dead, "error") == ""
+	if isUnlisted2xx { // its response is probably that of a success, such as the new item's number
+		return strings.TrimSuffix(unlistedSuccess+": "+line, ": ")
+	}
+	return line
 }
 
 // shortenCause leaves out the middle of a long cause, because two causes often differ only at their end.

@@ -9,7 +9,6 @@ import (
 	"rabbitonce/dedup/advice"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/broker/republish"
-	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/pipeline/message"
 	"rabbitonce/proxy/pipeline/retry"
 	"rabbitonce/proxy/pipeline/telemetry"
@@ -63,7 +62,7 @@ func (a *Attempt) newDeadLetter(reason dedup.Reason, result *forward.Result) mes
 	if posted {
 		deadLetter.Status = result.Status
 		deadLetter.Response = result.Response()
-		deadLetter.Problem = output.ErrText(result.Err)
+		deadLetter.Problem = a.deliverer.Limiter.Hints.ForDeadLetter(*result)
 		deadLetter.WhyUnknown = a.deliverer.whyUnknown(*result)
 	} else {
 		a.addLastAnswer(&deadLetter)
@@ -225,7 +224,7 @@ func (a *Attempt) deadLetterUnclaimed(reason dedup.Reason, result forward.Result
 		Attempts:   m.Unclaimed.Attempts,
 		Status:     result.Status,
 		Response:   result.Response(),
-		Problem:    output.ErrText(result.Err),
+		Problem:    d.Limiter.Hints.ForDeadLetter(result),
 		KeepRecord: true,
 		WhyUnknown: d.whyUnknown(result),
 	}

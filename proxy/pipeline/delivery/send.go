@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"net/http"
 	"time"
 
 	"rabbitonce/dedup"
@@ -81,9 +82,7 @@ func (a *Attempt) send(post Post, attemptNumber int, outcomeUnknown bool) forwar
 	cause := d.Outages.Explain(a.DrainCtx, result, began)
 	a.setCause(cause)
 
-	// The brake ignores an outage, which is not the message's fault, and a retried dead letter that is rejected again.
-	rejectedAgain := result.Outcome == forward.Reject && a.Message.DeadID() != ""
-	if !cause.IsOutage() && !rejectedAgain {
+	if !cause.IsOutage() && !a.returnsToDeadLetters(result) { // an outage is not the message's fault
 		d.Limiter.RecordAttempt(a.ForBrake, result, began)
 	}
 	d.repeats.note(result.Outcome, a.repeatAfter > 0)
@@ -95,6 +94,14 @@ func (a *Attempt) send(post Post, attemptNumber int, outcomeUnknown bool) forwar
 			"hint", "if the service needs them, have the publisher put large values into the body")
 	}
 	return result
+}
+
+// returnsToDeadLetters reports whether the service has refused a retried dead letter, or failed on it. The brake ignores
+// that, or a retry of many would hold up new messages.
+func (a *Attempt) returnsToDeadLetters(result forward.Result) bool {
+	isOwn5xx := result.Status >= http.StatusInternalServerError && result.Origin == forward.FromService
+	endsMessage := result.Outcome == forward.Reject || result.Outcome == forward.Unknown && isOwn5xx
+	return endsMessage && a.Message.DeadID() != ""
 }
 
 // newRequest builds the request, and ties it to the attempt's lease if there is a claim.

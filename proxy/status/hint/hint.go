@@ -15,13 +15,17 @@ import (
 	"rabbitonce/proxy/output"
 )
 
-// Conflict explains the status 409.
+// Conflict explains a 409 that defers a message.
 const Conflict = "409 has three meanings. If the work is still in progress, change nothing: the message is retried. " +
 	"If it goes on, an idempotency library may have kept the key of failed work: see " +
 	output.ManualAddress + "docs/4-options/idempotency-libraries.md. " +
 	"If the service refuses the message, as for an address that another contact has, set FORWARD_STATUS_REJECT=400,409,422: " +
-	"it then becomes a dead letter at once. " +
-	"Only if your service answers 409 solely for finished work, add 409 to your successes and to no other list, " +
+	"it then becomes a dead letter at once. " + conflictAsSuccess
+
+const rejectedConflict = "the service rejects these messages with 409: its response shows the conflict. " +
+	"If 409 means that the work is still in progress, let the service add Retry-After. " + conflictAsSuccess
+
+const conflictAsSuccess = "Only if your service answers 409 solely for finished work, add 409 to your successes and to no other list, " +
 	"as in FORWARD_STATUS_DONE=204,409 or FORWARD_STATUS_DONE=200-299,409: otherwise that loses messages"
 
 const (
@@ -43,7 +47,21 @@ type Setup struct {
 	HasWorked     bool // a message has succeeded with these settings
 	HasSpokenHTTP bool // the port has answered in HTTP
 
+	// Retry500 is the setting that retries a 500, or "" where that is no advice.
+	Retry500 string
+
 	IsDoubtfulRejection func(forward.Result) bool // see forward.Config; may be nil
+}
+
+// NewSetup returns what the settings of a queue say. target is FORWARD_URL without secrets.
+func NewSetup(cfg *forward.Config, target string) Setup {
+	return Setup{
+		Target:              target,
+		HasHealthPath:       cfg.HealthPath != "",
+		HasLogin:            cfg.Login != nil,
+		Retry500:            settingThatRetries500(cfg),
+		IsDoubtfulRejection: cfg.IsDoubtfulRejection,
+	}
 }
 
 // For returns the hint for a request that was sent and failed.
@@ -61,13 +79,6 @@ func (s Setup) For(result forward.Result) string {
 		return hint
 	}
 }
-
-const (
-	lateError = "the error came late, so a time limit may have answered while the handler worked on: " +
-		"find out why the service is slow, or raise that limit. " +
-		"A handler that has saved nothing can say so with Delivery-Action: fail or defer"
-	stock500 = "the web server answered in the handler's place, as it does if a worker dies or times out: look at its error log"
-)
 
 func (s Setup) forErrorOrStatus(result forward.Result) string {
 	if hint := forward.FastCGIHint(result.Err); hint != "" {
@@ -93,9 +104,11 @@ func (s Setup) forErrorOrStatus(result forward.Result) string {
 	case errors.Is(result.Err, jq.ErrTooSlow):
 		return "no request is sent, because " + jq.ErrTooSlow.Error()
 	case errors.Is(result.Err, forward.ErrLateError):
-		return lateError
+		return lateError + ". " + s.forDatabaseOutage()
 	case errors.Is(result.Err, forward.ErrStock500):
 		return stock500
+	case errors.Is(result.Err, forward.ErrServerError):
+		return forward.ErrServerError.Error() + ". " + s.ForServerError(result.Status)
 	case errors.Is(result.Err, batchcodec.ErrNotListed):
 		return batchcodec.NotListedRemedy
 	case result.IsUnlisted2xx():
@@ -161,9 +174,10 @@ func (s Setup) forStatus(result forward.Result) string {
 	case http.StatusMisdirectedRequest:
 		return "the server does not serve this host name: check FORWARD_URL, or set Host in FORWARD_HEADERS"
 	case http.StatusConflict:
-		if result.Outcome != forward.Reject { // otherwise the settings have chosen its meaning
-			return Conflict
+		if result.Outcome == forward.Reject {
+			return rejectedConflict
 		}
+		return Conflict
 	case http.StatusUnsupportedMediaType:
 		return "the service does not accept this content type: " +
 			"add a line such as Content-Type: application/json to FORWARD_HEADERS " +
@@ -184,17 +198,7 @@ func (s Setup) forStatus(result forward.Result) string {
 	if result.Outcome == forward.Reject {
 		return s.forRejection(result)
 	}
-	return s.forFailure()
-}
-
-func (s Setup) forFailure() string {
-	const hint = "the service fails: look at its log. If its database is down, "
-	const benefit = ": the queue then waits, and resumes within seconds of the repair"
-
-	if s.HasHealthPath {
-		return hint + "make the health path check the database" + benefit
-	}
-	return hint + "set FORWARD_HEALTH_PATH to a path that checks the database" + benefit
+	return "the service fails: look at its log. " + s.forDatabaseOutage()
 }
 
 func (s Setup) forUnlisted(status int) string {

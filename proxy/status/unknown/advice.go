@@ -35,6 +35,8 @@ type Settings struct {
 	Lease   time.Duration
 	Grace   time.Duration // SHUTDOWN_GRACE
 	Load    Load          // of the service's address
+
+	For500 string // the advice for Status500, as sentences without the last period
 }
 
 // Advice returns the remedies for some causes, as sentences. It gives each remedy once, and none for a zero cause.
@@ -67,6 +69,8 @@ func (s Settings) remediesFor(cause Cause) []string {
 		return []string{s.connectionAdvice(), s.workersAdvice()}
 	case Answer:
 		return []string{"Read in the service's log why its answer does not confirm the work."}
+	case Status500:
+		return []string{"The service answers 500, which can follow saved work. " + s.For500 + "."}
 	case Crash:
 		return []string{"Find out why a replica was killed or lost the store. " +
 			"At a shutdown, its supervisor must wait longer than SHUTDOWN_GRACE (" + seconds(s.Grace) + ")."}

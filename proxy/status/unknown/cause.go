@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/http"
 	"time"
 
 	"rabbitonce/forward"
@@ -22,6 +23,7 @@ const (
 	Connection                      // it broke, or a proxy answered in the service's place
 	SlowConnection                  // the same, after so long that the request may have waited for a worker
 	Answer                          // the service's answer confirmed nothing
+	Status500                       // the same for a 500 that no setting lists
 	Crash                           // the claim expired without a result
 	SilentJob
 )
@@ -53,6 +55,8 @@ func CauseOf(result forward.Result) Cause {
 		return LostLease
 	case errors.Is(result.Err, forward.ErrTimeout):
 		return Timeout
+	case errors.Is(result.Err, forward.ErrServerError) && result.Status == http.StatusInternalServerError:
+		return Status500
 	case !connectionBroke && !proxyAnswered:
 		return Answer
 	case result.Elapsed >= shortestProxyTimeout:

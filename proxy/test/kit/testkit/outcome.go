@@ -17,5 +17,5 @@ var defaultClient = sync.OnceValue(func() *forward.Client {
 	return client
 })
 
-// OutcomeOf returns what a status means under the default settings.
+// OutcomeOf returns what a status means from a handler with an inbox.
 func OutcomeOf(status int) forward.Outcome { return defaultClient().OutcomeOf(status) }

@@ -10,7 +10,7 @@ import (
 	"rabbitonce/proxy/test/kit/world"
 )
 
-var tenMinuteWaits = []string{"RETRY_BACKOFF=10m"}
+var tenMinuteWaits = []string{"FORWARD_STATUS_FAIL=500", "RETRY_BACKOFF=10m"}
 
 // failFirstAttempts publishes messages whose first attempt fails, and lets them reach their wait queue.
 func failFirstAttempts(term *terminal, ids ...string) {

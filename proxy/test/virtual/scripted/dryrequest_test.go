@@ -36,8 +36,8 @@ func TestCheckSaysWhatMayBeResentWithoutSendingAMessage(t *testing.T) {
 			{"FORWARD_METHOD=PUT", "nginx can repeat a PUT", true},
 			{"FORWARD_METHOD=DELETE", "nginx can repeat a DELETE", true},
 			{"FORWARD_METHOD=POST", "nginx can repeat", false},
-			{"FORWARD_BODY=form:a={id}", "FORWARD_STATUS_UNKNOWN=499-502,504-599", true},
-			{"FORWARD_BODY=raw", "FORWARD_STATUS_UNKNOWN", false},
+			{"FORWARD_BODY=raw", "A 500 is an unknown outcome", true},
+			{"FORWARD_STATUS_FAIL=500", "A 500 is retried", true},
 		} {
 			result := w.StartCommand(world.Call{Args: []string{"check"}, Environ: []string{c.setting}}).Wait()
 			w.Want(c.setting, strings.Contains(result.Stdout, c.text), c.isSaid)

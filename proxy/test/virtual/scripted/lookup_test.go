@@ -172,7 +172,8 @@ func TestEachUnknownOutcomeHasItsOwnLookup(t *testing.T) {
 			posts: repliesWith(502, 504), lookup: repliesWith(404, 404, 204),
 			requests: []string{"a #1 502", notDone, notDone, "a #2 504", "a lookup 204", "a lookup 204"},
 		},
-		"a failure needs none": {posts: repliesWith(502, 500, 200), requests: []string{"a #1 502", notDone, notDone, "a #2 500", "a #3 200"}},
+		"a failure needs none": {posts: repliesWith(502, 404, 200), requests: []string{"a #1 502", notDone, notDone, "a #2 404", "a #3 200"}},
+		"a 500 needs one":      {posts: repliesWith(500, 200), requests: []string{"a #1 500", notDone, notDone, "a #2 200"}},
 		"beyond FORWARD_UNKNOWN_MAX": {
 			posts:    repliesWith(502, 504, 502, 200),
 			requests: []string{"a #1 502", notDone, notDone, "a #2 504", notDone, notDone, "a #3 502", notDone, notDone, "a #4 200"},
@@ -188,7 +189,7 @@ func TestEachUnknownOutcomeHasItsOwnLookup(t *testing.T) {
 // A claim that was still renewed would keep the message busy for ever.
 func TestAStoreOutageDuringALookupLeavesNoClaimBehind(t *testing.T) {
 	world.Run(t, askingTheService, func(_ *testing.T, w *world.World) {
-		w.Script("a", repliesWith(502, 500, 200)...)
+		w.Script("a", repliesWith(502, 404, 200)...)
 		w.HandleGet(func(r world.Request) world.Reply {
 			if r.ID == "a" && r.Earlier == 0 {
 				w.SetStoreDown(true)
@@ -202,7 +203,7 @@ func TestAStoreOutageDuringALookupLeavesNoClaimBehind(t *testing.T) {
 		w.Publish("a")
 		time.Sleep(5 * time.Minute)
 		w.WantRequests(
-			"a #1 502", "a lookup 404", "a lookup 404", "a #1 flagged 500", "a lookup 404", "a lookup 404", "a #3 200", "b #1 flagged 200",
+			"a #1 502", "a lookup 404", "a lookup 404", "a #1 flagged 404", "a lookup 404", "a lookup 404", "a #3 200", "b #1 flagged 200",
 		)
 		w.WantSettled()
 	})

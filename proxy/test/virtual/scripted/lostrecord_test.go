@@ -20,11 +20,11 @@ func TestUnknownOutcomeOutlivesItsRecord(t *testing.T) {
 	}{
 		"every repeat is flagged": {
 			first: 504, warnings: 1,
-			want: []string{"a #1 504", "a #1 flagged 500", "a #2 flagged 200"},
+			want: []string{"a #1 504", "a #1 flagged 401", "a #2 flagged 200"},
 		},
 		"a failure is not flagged": {
-			first: 500,
-			want:  []string{"a #1 500", "a #1 500", "a #2 200"},
+			first: 401,
+			want:  []string{"a #1 401", "a #1 401", "a #2 200"},
 		},
 		"a lookup finds it done": {
 			environ: withLookup, first: 504, lookup: 200, warnings: 1,
@@ -32,11 +32,11 @@ func TestUnknownOutcomeOutlivesItsRecord(t *testing.T) {
 		},
 		"a lookup ends the doubt": {
 			environ: withLookup, first: 504, lookup: 404, warnings: 1,
-			want: []string{"a #1 504", "a lookup 404", "a lookup 404", "a #1 500", "a #2 200"},
+			want: []string{"a #1 504", "a lookup 404", "a lookup 404", "a #1 401", "a #2 200"},
 		},
 	} {
 		world.RunCase(t, name, world.Options{Environ: c.environ}, func(_ *testing.T, w *world.World) {
-			w.Script("a", world.Reply{Status: c.first}, world.Reply{Status: 500}, world.Reply{})
+			w.Script("a", world.Reply{Status: c.first}, world.Reply{Status: 401}, world.Reply{})
 			w.ScriptLookup("a", world.Reply{Status: c.lookup})
 			before := w.Start("before", "RETRY_BACKOFF=1m")
 			w.Publish("a")

@@ -41,7 +41,7 @@ func TestRedriveStartsEveryReasonAnew(t *testing.T) {
 	settings := []string{"RETRY_MAX_ATTEMPTS=2", "RETRY_BACKOFF=10s", "RETRY_MAX_AGE=15s", "FORWARD_ON_UNKNOWN=deadletter", "FORWARD_BRAKE_AFTER=0"}
 	world.Run(t, world.Options{Environ: settings}, func(t *testing.T, w *world.World) {
 		w.Handle(func(r world.Request) world.Reply {
-			return map[string]world.Reply{"rejected": {Status: 400}, "exhausted": {Status: 500}, "old": {Status: 503}, "unknown": {Drop: true}}[r.ID]
+			return map[string]world.Reply{"rejected": {Status: 400}, "exhausted": {Status: 404}, "old": {Status: 503}, "unknown": {Drop: true}}[r.ID]
 		})
 		first := w.Start("first")
 		publishExpiring(w, "rejected", "1000")
@@ -61,7 +61,7 @@ func TestRedriveStartsEveryReasonAnew(t *testing.T) {
 		w.Handle(nil)
 		w.Start("second")
 		w.Until(4 * time.Minute)
-		w.WantRequests("rejected #1 400", "rejected #1 200", "exhausted #1 500", "exhausted #2 500", "exhausted #1 200",
+		w.WantRequests("rejected #1 400", "rejected #1 200", "exhausted #1 404", "exhausted #2 404", "exhausted #1 200",
 			"old #1 503", "old #2 503", "old #3 503", "old #1 200", "unknown #1 unanswered", "unknown #1 flagged 200")
 		w.WantFinished("missing-id", "missing-id", "unknown conflict", "unknown conflict")
 	})

@@ -157,7 +157,7 @@ func TestCopyForTheDeadLetterExchange(t *testing.T) {
 	runRejectingAfterAWait(t, "does not reopen an unknown outcome in a retry loop", []string{"FORWARD_ON_UNKNOWN=deadletter"}, func(w *world.World) {
 		w.Declare("delay", amqp.Table{"x-message-ttl": int64(60_000), "x-dead-letter-exchange": "shop"})
 		w.Broker.Bind("dlx", publishedKey, "delay")
-		w.Script("a", world.Reply{Status: 500}, world.Reply{Status: 504})
+		w.Script("a", world.Reply{Status: 404}, world.Reply{Status: 504})
 		w.Start("first")
 		publishOrder(w, nil)
 		time.Sleep(10 * time.Minute)

@@ -69,7 +69,7 @@ const (
 
 	// Only where the schedule doubts them.
 	answerLateError    answerKind = iota // work, and an error that comes too late to be the handler's word
-	answerDeadWorker                     // work, and Apache's page for 500
+	answerDeadWorker                     // work, and then an exception, a redirect or Apache's page for 500
 	answerFalseSuccess                   // no work, and a 200 that looks like an error
 )
 
@@ -172,7 +172,7 @@ func (s *schedule) drawMessage(r *rand.Rand, i int) simMessage {
 		return m
 	case kind == 1 && !s.braked: // that would take hours
 		m.destiny = judge.ToExhaust
-		m.answers = []simAnswer{{work: between(r, 0, 5*time.Millisecond), status: 500}}
+		m.answers = []simAnswer{{work: between(r, 0, 5*time.Millisecond), status: s.failure()}}
 		return m
 	}
 	if r.IntN(25) == 0 {
@@ -185,6 +185,14 @@ func (s *schedule) drawMessage(r *rand.Rand, i int) simMessage {
 	return m
 }
 
+// failure returns a status that uses up an attempt. Without an inbox, a 500 would be an unknown outcome.
+func (s *schedule) failure() int {
+	if s.policy == judge.Retry {
+		return http.StatusInternalServerError
+	}
+	return http.StatusNotFound
+}
+
 // drawTrouble is an answer that does not end it.
 func (s *schedule) drawTrouble(r *rand.Rand, work time.Duration) simAnswer {
 	doubtsAnswers := s.policy != judge.Retry && !s.batches
@@ -195,7 +203,7 @@ func (s *schedule) drawTrouble(r *rand.Rand, work time.Duration) simAnswer {
 	a := simAnswer{kind: answerKind(r.IntN(answerKinds)), work: work}
 	switch a.kind {
 	case answerStatus:
-		a.status = pick(r, 500, 500, 503, 200)
+		a.status = pick(r, s.failure(), s.failure(), 503, 200)
 		switch a.status {
 		case 503:
 			a.retryAfter = 1 + r.IntN(4)
@@ -223,6 +231,7 @@ func drawMisleading(r *rand.Rand, work time.Duration) simAnswer {
 		late(timeLimit, http.StatusServiceUnavailable),
 		late(slowRequest, pick(r, http.StatusInternalServerError, http.StatusTooManyRequests)),
 		prompt(answerDeadWorker, http.StatusInternalServerError, "text/html", testkit.DeadWorkerPage),
+		prompt(answerDeadWorker, pick(r, http.StatusInternalServerError, http.StatusRequestTimeout, http.StatusFound), "text/plain", "oops"),
 		prompt(answerFalseSuccess, http.StatusOK, "text/html", "<!DOCTYPE html><html><h1>Back soon</h1></html>"),
 		prompt(answerFalseSuccess, http.StatusOK, "application/json", `{"success":false}`),
 	)

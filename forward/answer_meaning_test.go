@@ -10,12 +10,13 @@ import (
 	"time"
 )
 
-func TestOnlyAPromptErrorOfTheServiceProvesThatNothingWasDone(t *testing.T) {
+func TestAMessageIsSentAgainOnlyIfTheServiceCannotHaveHandledItOrAsksForIt(t *testing.T) {
 	const (
 		apache500 = "<html><head>\n<title>500 Internal Server Error</title>\n</head><body>\n<h1>Internal Server Error</h1>"
 		haproxy   = "<html><body><h1>503 Service Unavailable</h1>\nNo server is available to handle this request."
 		nginx503  = "<center><h1>503 Service Temporarily Unavailable</h1></center>\r\n<hr><center>nginx</center>"
 		toOrder   = "Location: /orders/17\r\n"
+		toLogin   = "Location: /login?next=/orders\r\n"
 		almost    = -time.Millisecond
 	)
 
@@ -37,6 +38,11 @@ func TestOnlyAPromptErrorOfTheServiceProvesThatNothingWasDone(t *testing.T) {
 		listed(c)
 		search(c)
 	}
+	longWork := func(c *Config) { c.WorkMax, c.Silence = time.Hour, time.Minute }
+	listedWithTable := func(c *Config) {
+		listed(c)
+		c.OnUnknown = UnknownTable
+	}
 	failText := func(c *Config) {
 		c.StatusDone = Statuses{{200, 200}}
 		c.FailText = "sorry"
@@ -51,9 +57,21 @@ func TestOnlyAPromptErrorOfTheServiceProvesThatNothingWasDone(t *testing.T) {
 		want  Outcome
 		cause error
 	}{
-		"a prompt 500":                 {after: 10*time.Second + almost, status: 500, want: Fail},
-		"a late 500":                   {after: 10 * time.Second, status: 500, want: Unknown, cause: ErrLateError},
-		"a late 408":                   {after: 30 * time.Second, status: 408, want: Unknown, cause: ErrLateError},
+		"a prompt 500":                 {status: 500, want: Unknown, cause: ErrServerError},
+		"a prompt 408":                 {status: 408, want: Unknown, cause: ErrServerError},
+		"a prompt 502":                 {status: 502, want: Unknown},
+		"a listed 500":                 {change: listed, status: 500, want: Fail},
+		"a late listed 500":            {change: listed, after: 30 * time.Second, status: 500, want: Fail},
+		"a 500 that is named":          {status: 500, header: "Delivery-Action: fail\r\n", want: Fail},
+		"a 500 under retry":            {change: policy(UnknownRetry), status: 500, want: Fail},
+		"a prompt 500 with a table":    {change: policy(UnknownTable), after: 10*time.Second + almost, status: 500, want: Fail},
+		"a late 500 with a table":      {change: policy(UnknownTable), after: 10 * time.Second, status: 500, want: Unknown, cause: ErrLateError},
+		"a 500 with long work":         {change: longWork, status: 500, want: Fail},
+		"a prompt 404":                 {after: 10*time.Second + almost, status: 404, want: Fail},
+		"a late 404":                   {after: 10 * time.Second, status: 404, want: Unknown, cause: ErrLateError},
+		"a 409":                        {status: 409, want: Reject},
+		"a 409 with Retry-After":       {status: 409, header: "Retry-After: 5\r\n", want: Defer},
+		"a 409 with long work":         {change: longWork, status: 409, want: Defer},
 		"a prompt 429":                 {after: 10*time.Second + almost, status: 429, want: Defer},
 		"a late 429":                   {after: 10 * time.Second, status: 429, want: Unknown, cause: ErrLateDeferral},
 		"a prompt 503":                 {after: 2*time.Second + almost, status: 503, want: Defer},
@@ -66,9 +84,11 @@ func TestOnlyAPromptErrorOfTheServiceProvesThatNothingWasDone(t *testing.T) {
 		"nginx's 503 for a timeout":    {after: 30 * time.Second, status: 503, body: nginx503, want: Unknown, cause: ErrLateDeferral},
 		"a form's 303":                 {status: 303, header: toOrder, want: Unknown, cause: ErrFormRedirect},
 		"a form's 302":                 {status: 302, header: toOrder, want: Unknown, cause: ErrFormRedirect},
-		"a redirect to a login":        {status: 302, header: "Location: /login?next=/orders\r\n", want: Fail},
+		"a redirect to a login":        {status: 302, header: toLogin, want: Unknown, cause: ErrFormRedirect},
+		"the same with a table":        {change: policy(UnknownTable), status: 302, header: toLogin, want: Fail},
+		"a form's 302 with a table":    {change: policy(UnknownTable), status: 302, header: toOrder, want: Unknown, cause: ErrFormRedirect},
 		"a redirect of the request":    {status: 308, header: toOrder, want: Fail},
-		"a 302 that is no success":     {change: failText, status: 302, header: toOrder, want: Fail},
+		"a 302 that is no success":     {change: failText, status: 302, header: toOrder, want: Unknown, cause: ErrFormRedirect},
 		"a 302 under retry":            {change: policy(UnknownRetry), status: 302, header: toOrder, want: Fail},
 		"a late rejection":             {after: 30 * time.Second, status: 422, want: Reject},
 		"a prompt 400":                 {after: 10*time.Second + almost, status: 400, want: Reject},
@@ -79,16 +99,18 @@ func TestOnlyAPromptErrorOfTheServiceProvesThatNothingWasDone(t *testing.T) {
 		"a late Delivery-Action":       {after: 30 * time.Second, status: 503, header: "Delivery-Action: defer\r\n", want: Defer},
 		"a web server's 500":           {status: 500, body: apache500, want: Unknown, cause: ErrStock500},
 		"the same, named by a header":  {status: 500, header: "Delivery-Action: fail\r\n", body: apache500, want: Fail},
-		"the same, listed":             {change: listed, status: 500, body: apache500, want: Fail},
+		"the same, listed":             {change: listed, status: 500, body: apache500, want: Unknown, cause: ErrStock500},
+		"the same, with long work":     {change: longWork, status: 500, body: apache500, want: Unknown, cause: ErrStock500},
+		"the same, listed, a table":    {change: listedWithTable, status: 500, body: apache500, want: Fail},
 		"the same, under retry":        {change: policy(UnknownRetry), status: 500, body: apache500, want: Fail},
 		"a late listed 503":            {change: listed, after: 30 * time.Second, status: 503, want: Defer},
 		"a late 503 under retry":       {change: policy(UnknownRetry), after: 30 * time.Second, status: 503, want: Defer},
 		"a late 503 with a table":      {change: policy(UnknownTable), after: 5 * time.Second, status: 503, want: Unknown, cause: ErrLateError},
 		"a prompt fail text":           {change: failText, status: 200, body: "sorry", want: Fail, cause: ErrFailText},
 		"a late fail text":             {change: failText, after: time.Minute / 2, status: 200, body: "sorry", want: Unknown, cause: ErrFailText},
-		"a prompt 500 with a lookup":   {change: lookup, status: 500, want: Fail},
-		"a prompt 500 with a search":   {change: search, status: 500, want: Unknown},
-		"a prompt 520 with a search":   {change: search, status: 520, want: Unknown},
+		"a prompt 500 with a lookup":   {change: lookup, status: 500, want: Unknown, cause: ErrServerError},
+		"a prompt 500 with a search":   {change: search, status: 500, want: Unknown, cause: ErrServerError},
+		"a prompt 520 with a search":   {change: search, status: 520, want: Unknown, cause: ErrServerError},
 		"a prompt 503 with a search":   {change: search, status: 503, want: Defer},
 		"a listed 500 with a search":   {change: listedWithSearch, status: 500, want: Fail},
 		"a slow listed 503, searching": {change: listedWithSearch, after: 10 * time.Second, status: 503, want: Unknown, cause: ErrLateDeferral},
@@ -115,5 +137,61 @@ func TestOnlyAPromptErrorOfTheServiceProvesThatNothingWasDone(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestARedirectIsAFailureOnlyIfTheHealthPathIsSentToTheSamePage(t *testing.T) {
+	const login = "/accounts/login/"
+
+	for name, c := range map[string]struct {
+		status   int // of the health path
+		location string
+		passes   Statuses
+		want     Outcome
+	}{
+		"the login has ended":             {status: 302, location: login + "?next=/health", want: Fail},
+		"a form leads to the login":       {status: 200, want: Unknown},
+		"a session ends after the saving": {status: 302, location: "/expired/", want: Unknown},
+		"any other denial":                {status: 401, location: login, want: Unknown},
+		"a sound health path leads there": {status: 302, location: login, passes: Statuses{{302, 302}}, want: Unknown},
+	} {
+		server := newHTTPServer(t, func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPost {
+				http.Redirect(w, r, login+"?next=/orders", http.StatusFound)
+				return
+			}
+			w.Header().Set("Location", c.location)
+			w.WriteHeader(c.status)
+		})
+		client := newTestClient(t, server.URL, func(cfg *Config) {
+			cfg.OnUnknown = UnknownDeadLetter
+			cfg.HealthPath = "/health"
+			cfg.HealthStatus = c.passes
+		})
+
+		wantEqual(t, name, c.want, client.Post(t.Context(), &Request{}).Outcome)
+	}
+}
+
+func TestAJSONRequestAsksForJSONUnlessSomethingReliesOnTheUsualAnswer(t *testing.T) {
+	order := Request{Body: []byte(`{"order":1}`)}
+
+	for name, c := range map[string]struct {
+		change  func(*Config)
+		request Request
+		want    []string
+	}{
+		"by default":        {unchanged, order, []string{acceptJSON}},
+		"a type of JSON":    {unchanged, Request{ContentType: "application/cloudevents+json"}, []string{acceptJSON}},
+		"XML":               {unchanged, Request{Body: []byte("<order/>")}, nil},
+		"a header of yours": {func(c *Config) { c.Headers = "accept: text/html" }, order, []string{"text/html"}},
+		"an empty header":   {func(c *Config) { c.Headers = "Accept:" }, order, nil},
+		"a done text":       {func(c *Config) { c.DoneText = "Thanks" }, order, nil},
+		"a fail text":       {func(c *Config) { c.FailText = "Sorry" }, order, nil},
+		"a redirect counts": {listingDone(303), order, nil},
+		"a reply":           {unchanged, Request{Body: order.Body, KeepAnswer: true}, nil},
+	} {
+		client := newTestClient(t, "http://127.0.0.1:1/", c.change)
+		wantEqual(t, name, c.want, headersOf(client, &c.request)["Accept"])
 	}
 }

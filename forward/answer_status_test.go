@@ -8,26 +8,54 @@ import (
 
 // wantOutcome is the table of docs/5-reference/http.md, written independently of the code.
 func wantOutcome(status int) Outcome {
-	switch {
-	case status < 200:
-		return Unknown
-	case status < 300:
-		return Done
-	case status < 400:
-		return Fail
-	}
 	switch status {
-	case 409, 425, 429, 503:
+	case 425, 429, 503:
 		return Defer
-	case 401, 403, 404, 405, 408, 421:
+	case 401, 403, 404, 405, 421:
 		return Fail
-	case 499, 502, 504:
+	case 302, 303, 408, 499:
 		return Unknown
 	}
-	if status < 500 {
-		return Reject
+	return map[int]Outcome{1: Unknown, 2: Done, 3: Fail, 4: Reject, 5: Unknown}[status/100]
+}
+
+// wantOutcomeOfHandler is wantOutcome for a handler with an inbox, or for long work.
+func wantOutcomeOfHandler(status int) Outcome {
+	switch {
+	case status == 409:
+		return Defer
+	case status == 302, status == 303, status == 408, status == 500, status == 501, status >= 505:
+		return Fail
 	}
-	return Fail
+	return wantOutcome(status)
+}
+
+func TestAHandlerWrittenForRabbitonceIsBelieved(t *testing.T) {
+	for name, config := range map[string]Config{
+		"retry":     {OnUnknown: UnknownRetry},
+		"table":     {OnUnknown: UnknownTable},
+		"long work": {OnUnknown: UnknownDeadLetter, WorkMax: time.Hour},
+	} {
+		for status := lowestStatus; status <= highestStatus; status++ {
+			if got, want := config.OutcomeOf(status), wantOutcomeOfHandler(status); got != want {
+				t.Errorf("with %s, %d is %s, want %s", name, status, got, want)
+			}
+		}
+	}
+}
+
+func TestListing500AsAFailureChangesNoOtherStatus(t *testing.T) {
+	config := Config{OnUnknown: UnknownDeadLetter, StatusFail: Statuses{{500, 500}}}
+
+	for status := lowestStatus; status <= highestStatus; status++ {
+		want := wantOutcome(status)
+		if status == 500 {
+			want = Fail
+		}
+		if got := config.OutcomeOf(status); got != want {
+			t.Errorf("%d is %s, want %s", status, got, want)
+		}
+	}
 }
 
 // classifyByDefault is statusTable.classify under the default settings.
@@ -65,7 +93,8 @@ func TestClassifyDeliveryAction(t *testing.T) {
 		{200, "REJECT", Reject},
 		{200, "unknown", Done},
 		{200, "unreachable", Done},
-		{500, "", Fail},
+		{500, "", Unknown},
+		{500, "fail", Fail},
 		{400, "do it", Reject},
 		{101, "done", Unknown},
 		{700, "done", Done},

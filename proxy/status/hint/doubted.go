@@ -1,0 +1,72 @@
+package hint
+
+import (
+	"errors"
+	"net/http"
+
+	"rabbitonce/forward"
+	"rabbitonce/proxy/output"
+)
+
+// The hints in this file are for errors that count as unknown, because they can follow saved work.
+
+const (
+	lateError = "the error came late, so a time limit may have answered while the handler worked on: " +
+		"find out why the service is slow, or raise that limit. " +
+		"A handler that has saved nothing can say so with Delivery-Action: fail or defer"
+	stock500 = "the web server answered in the handler's place, as it does if a worker dies or times out: look at its error log"
+
+	releaseBrake = "If the messages are at fault and the brake is on, release it"
+)
+
+// ForDeadLetter returns the error of a request for its dead letter, which is where a team first meets a doubted error. So
+// the text goes on to say how to get fewer of them. It fits into the 512 bytes of a dead letter's header.
+func (s Setup) ForDeadLetter(result forward.Result) string {
+	problem := output.ErrText(result.Err)
+
+	switch {
+	case errors.Is(result.Err, forward.ErrServerError):
+		return problem + ". " + s.ForServerError(result.Status) + ". " + releaseBrake
+	case errors.Is(result.Err, forward.ErrFormRedirect):
+		return problem + ". " + s.forDoubtedRedirect(result)
+	case errors.Is(result.Err, forward.ErrLateError):
+		return problem + ". " + s.forDatabaseOutage()
+	default:
+		return problem
+	}
+}
+
+// ForServerError says how to get fewer unknown outcomes from a status, as sentences without the last period.
+func (s Setup) ForServerError(status int) string {
+	advice := "Read the cause in its log. " + s.forDatabaseOutage()
+
+	if status == http.StatusInternalServerError && s.Retry500 != "" {
+		advice += ". If the handler rolls back, so that no 500, however late, can follow saved or running work, set " +
+			s.Retry500 + ", which retries it"
+	}
+	return advice
+}
+
+// forDatabaseOutage is a sentence without its period.
+func (s Setup) forDatabaseOutage() string {
+	const benefit = ": the queue then waits, and resumes within seconds of the repair"
+
+	if s.HasHealthPath {
+		return "If its database is down, make the health path check the database" + benefit
+	}
+	return "If its database is down, set FORWARD_HEALTH_PATH to a path that checks the database" + benefit
+}
+
+// settingThatRetries500 returns "" if a list has chosen the meaning of 500, if the policy resolves it without an operator,
+// or if the setting would change nothing.
+func settingThatRetries500(cfg *forward.Config) string {
+	costsDeadLetter := cfg.OnUnknown == forward.UnknownDeadLetter && !cfg.LongWork()
+	if !costsDeadLetter || cfg.ListsStatus(http.StatusInternalServerError) || cfg.Batches() {
+		return ""
+	}
+
+	if len(cfg.StatusFail) > 0 {
+		return "FORWARD_STATUS_FAIL=" + cfg.StatusFail.String() + ",500"
+	}
+	return "FORWARD_STATUS_FAIL=500"
+}
