@@ -23,7 +23,7 @@ const (
 	busyFirst          // 503 with Retry-After
 	rejects            // 400
 	closesFirst        // the work is done, and the connection closed, half of the time after a word that is no answer
-	resetsFirst        // the work is done, and the connection reset; under the defaults, Apache may answer 500 instead
+	resetsFirst        // the work is done, and the connection reset; under the defaults, the service or Apache may answer 500
 	silentFirst        // the work is done, and there is no answer
 	hangsFirst         // neither work nor answer; under the defaults, an error may come with 200 instead
 	lateFirst          // the work is done, and answered, when the caller is gone
@@ -85,7 +85,7 @@ func (m manner) action(id check.ID, number int, fromReleased bool) testkit.Actio
 	case m == slow:
 		done.Delay = time.Duration(100+draw.IntN(1400)) * time.Millisecond
 	case m == failsFirst && number <= 1+draw.IntN(3), m == alwaysFails:
-		return testkit.Action{Delay: quick, Status: http.StatusInternalServerError, Body: []byte(echo)}
+		return failure(id.Queue, quick)
 	case m == busyFirst && first:
 		return testkit.Action{Delay: quick, Status: http.StatusServiceUnavailable, Header: http.Header{"Retry-After": {"1"}}, Body: []byte(echo)}
 	case m == rejects:
@@ -95,6 +95,8 @@ func (m manner) action(id check.ID, number int, fromReleased bool) testkit.Actio
 		if draw.IntN(2) == 0 {
 			done.Raw = []byte(echo + "\r\n")
 		}
+	case m == resetsFirst && first && misleads && draw.IntN(2) == 0 && !hasJobs(id.Queue):
+		done.Raw = testkit.RawAnswer(http.StatusInternalServerError, "application/json", echo)
 	case m == resetsFirst && first && misleads:
 		done.Raw = testkit.RawAnswer(http.StatusInternalServerError, "text/html", testkit.DeadWorkerPage)
 	case m == resetsFirst && first:
@@ -109,6 +111,15 @@ func (m manner) action(id check.ID, number int, fromReleased bool) testkit.Actio
 		done.Delay = timeout + 500*time.Millisecond
 	}
 	return done
+}
+
+// failure is a 500 without work. A handler without an inbox has to say so.
+func failure(queue string, delay time.Duration) testkit.Action {
+	action := testkit.Action{Delay: delay, Status: http.StatusInternalServerError, Body: []byte(echo)}
+	if queueOf(queue).Policy != check.Retry {
+		action.Header = http.Header{"Delivery-Action": {"fail"}}
+	}
+	return action
 }
 
 // service is the one that all processes call.

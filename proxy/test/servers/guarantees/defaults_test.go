@@ -47,15 +47,31 @@ func TestG9AnErrorInTheHandlersPlaceRepeatsNothing(t *testing.T) {
 	})
 }
 
+// Catches: a resend after an answer that the handler gives when it has saved the order.
+func TestG9AnErrorAfterTheCommitRepeatsNothing(t *testing.T) {
+	withBacklog(t, func(b *fixture.Backlog, replicas int) {
+		b.StartReplicas(replicas)
+
+		inDoubt := b.PublishWithFirstAnswers(map[string]testkit.Action{
+			"exception":  {Works: true, Status: http.StatusInternalServerError, Body: []byte("cannot render the order")},
+			"time-limit": {Works: true, Status: http.StatusRequestTimeout},
+			"sign-up":    {Works: true, Status: http.StatusFound, Header: http.Header{"Location": {"/accounts/login/"}}},
+		})
+		b.PublishOrders(20)
+
+		must.Equal(b, "dead letters", inDoubt, b.Audit(inDoubt...))
+	})
+}
+
 // Catches: a dead letter although the handler has said that it did nothing.
 func TestG9APromptFailureIsRetried(t *testing.T) {
 	withBacklog(t, func(b *fixture.Backlog, replicas int) {
 		b.StartReplicas(replicas)
 
 		failed := b.PublishWithFirstAnswers(map[string]testkit.Action{
-			"exception":  {Status: http.StatusInternalServerError, Body: []byte("the database is down")},
-			"rate-limit": {Status: http.StatusTooManyRequests},
-			"busy":       {Status: http.StatusServiceUnavailable, Header: http.Header{"Retry-After": {"1"}}},
+			"rolled-back": {Status: http.StatusServiceUnavailable, Body: []byte("the database is down")},
+			"rate-limit":  {Status: http.StatusTooManyRequests},
+			"busy":        {Status: http.StatusServiceUnavailable, Header: http.Header{"Retry-After": {"1"}}},
 		})
 
 		b.WantAllDoneOnce()

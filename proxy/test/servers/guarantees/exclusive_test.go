@@ -114,7 +114,7 @@ func stopDuringThePOST(t *testing.T, policy fixture.Env) (*fixture.Deployment, *
 	answer := make(chan struct{})
 	d := fixture.Deploy(t, shared, func(r testkit.Received) testkit.Action {
 		if r.Key == "a" && r.Number == 1 {
-			return testkit.Action{Wait: answer, Status: http.StatusInternalServerError}
+			return testkit.Action{Wait: answer, Status: http.StatusNotFound}
 		}
 		return testkit.Action{}
 	})
@@ -124,7 +124,7 @@ func stopDuringThePOST(t *testing.T, policy fixture.Env) (*fixture.Deployment, *
 	d.Publish("a")
 	d.Begun("a", 1)
 	stopped.Freeze()
-	close(answer) // the 500 waits in the stopped one's socket
+	close(answer) // the failure waits in the stopped one's socket
 	d.AnsweredBy("a", 1)
 
 	d.Start(takeover)

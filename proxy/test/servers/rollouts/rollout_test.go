@@ -59,7 +59,7 @@ func TestRollOut(t *testing.T) {
 // handOverVersions has one version leave a message in each state, and the other finish them.
 func handOverVersions(t *testing.T, from, to *testkit.Binary) {
 	actions := map[string]testkit.Action{
-		"delayed": {Status: http.StatusInternalServerError}, "rejected": {Status: http.StatusBadRequest},
+		"delayed": {Status: http.StatusNotFound}, "rejected": {Status: http.StatusBadRequest},
 		"unknown": {Close: true}, "running": {Hang: true},
 	}
 	d := fixture.NewDeployment(t, func(r testkit.Received) testkit.Action { return actions[r.Key] })

@@ -3,6 +3,7 @@
 package service
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -29,6 +30,7 @@ func TestTheRequiredSettingsRepeatNothing(t *testing.T) {
 		"the service is killed":        killService,
 		"SIGTERM during slow requests": terminateDuringSlowRequests,
 		"the store is down for long":   stopStoreDuringSlowRequests,
+		"the database restarts":        restartDatabase,
 		"requests end late":            answerLate,
 	} {
 		for _, replicas := range []int{1, 2} {
@@ -81,6 +83,58 @@ func killService(b *fixture.Backlog, replicas int) {
 	s.start(nil)
 
 	b.NewBooksOf(s.countSaves).Audit(b.Orders, unanswered)
+}
+
+// restartDatabase: the handler commits an order, and loses its database before it has read that order back.
+func restartDatabase(b *fixture.Backlog, replicas int) {
+	database, err := testkit.StartPostgres(b.Ctx)
+	b.Must(err)
+	b.CloseAtEnd(database)
+	query := func(statement string) (string, error) { return database.Query(b.Ctx, "postgres", statement) }
+	_, err = query("CREATE TABLE bills (id text)")
+	b.Must(err)
+
+	ids := fixture.IDs("order", 8)
+	unlucky := ids[3]
+	var worker sync.Mutex
+	restart := sync.OnceValue(func() error {
+		crashErr := database.Crash()
+		_, readErr := query("SELECT id FROM bills")
+		return errors.Join(crashErr, readErr, database.Start(b.Ctx))
+	})
+
+	b.Service.Behave(func(r testkit.Received) testkit.Action {
+		worker.Lock()
+		defer worker.Unlock()
+
+		_, err := query("INSERT INTO bills VALUES ('" + r.Key + "')")
+		if err == nil && r.Key == unlucky && r.Number == 1 {
+			err = restart()
+		}
+		if err != nil {
+			return testkit.Action{Status: http.StatusInternalServerError, Body: []byte(err.Error())}
+		}
+		return testkit.Action{}
+	})
+	for range replicas {
+		b.Start()
+	}
+	b.Publish(ids...)
+
+	books := b.NewBooksOf(func() map[string]int {
+		worker.Lock()
+		defer worker.Unlock()
+
+		rows, err := query("SELECT id FROM bills")
+		b.Must(err)
+
+		bills := map[string]int{}
+		for _, id := range strings.Fields(rows) {
+			bills[id]++
+		}
+		return bills
+	})
+	must.Equal(b, "dead letters", []string{unlucky}, books.Audit(ids, []string{unlucky}))
 }
 
 // terminateDuringSlowRequests: the requests outlast the least default of SHUTDOWN_GRACE, 25 seconds.

@@ -16,9 +16,9 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/forward"
 	"rabbitonce/proxy/test/kit/fixture"
 	"rabbitonce/proxy/test/kit/must"
-	"rabbitonce/proxy/test/kit/testkit"
 )
 
 const traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
@@ -72,7 +72,10 @@ func TestOpenAPISingleMessages(t *testing.T) {
 func TestOpenAPIGivesEachStatusItsOutcome(t *testing.T) {
 	post := loadDescription(t, "handler-api.yaml").Paths.Value("/messages").Post
 	for status := 100; status <= 999; status++ {
-		outcome := testkit.OutcomeOf(status)
+		outcome := forward.Unknown
+		if 200 <= status && status <= 599 {
+			outcome = (&forward.Config{OnUnknown: forward.UnknownDeadLetter}).OutcomeOf(status)
+		}
 		described, _, _ := strings.Cut(*responseFor(post, status).Value.Description, ":")
 		must.Equal(t, fmt.Sprint("outcome of ", status), outcome.String(), described)
 	}
