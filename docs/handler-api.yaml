@@ -24,6 +24,7 @@ paths:
         RabbitMQ-Header-NAME. The statuses have these meanings by default; see docs/5-reference/http.md#your-answer-decides.
         FORWARD_METHOD can replace POST with PUT, PATCH or DELETE. With FORWARD_DONE_TEXT, a success needs that text in
         the body of a 2xx, or in the Location of a redirect that FORWARD_STATUS_DONE lists; otherwise the outcome is unknown.
+        With an inbox (retry or table) or long work, 409 is a deferral, and 302, 303, 408, 500, 501 and 505-599 are failures.
         Unless FORWARD_ON_UNKNOWN is retry, a failure or deferral that comes late is unknown too, and so is a web server's
         own page for 500. Under every policy, so is a 200 that looks like a web page or an error.
       x-header-prefix: RabbitMQ-Header-
@@ -78,22 +79,21 @@ paths:
           "*/*": {}
       responses:
         "2XX": {$ref: '#/components/responses/Done'}
-        "409": {$ref: '#/components/responses/Defer'}
         "425": {$ref: '#/components/responses/Defer'}
         "429": {$ref: '#/components/responses/Defer'}
         "503": {$ref: '#/components/responses/Defer'}
+        "302": {$ref: '#/components/responses/Unknown'}
+        "303": {$ref: '#/components/responses/Unknown'}
         "3XX": {$ref: '#/components/responses/Fail'}
         "401": {$ref: '#/components/responses/Fail'}
         "403": {$ref: '#/components/responses/Fail'}
         "404": {$ref: '#/components/responses/Fail'}
         "405": {$ref: '#/components/responses/Fail'}
-        "408": {$ref: '#/components/responses/Fail'}
+        "408": {$ref: '#/components/responses/Unknown'}
         "421": {$ref: '#/components/responses/Fail'}
-        "5XX": {$ref: '#/components/responses/Fail'}
+        "5XX": {$ref: '#/components/responses/Unknown'}
         "4XX": {$ref: '#/components/responses/Reject'}
         "499": {$ref: '#/components/responses/Unknown'}
-        "502": {$ref: '#/components/responses/Unknown'}
-        "504": {$ref: '#/components/responses/Unknown'}
         default: {$ref: '#/components/responses/Unknown'}
   /batches:
     post:

@@ -14,7 +14,7 @@ class Orders(BaseHTTPRequestHandler):
         length = int(self.headers.get("Content-Length", 0))
         body = self.rfile.read(length)
         if len(body) < length:  # the request broke off
-            self.answer(500)
+            self.answer(503)
             return
         if b"poison" in body:
             print("refused", key, flush=True)
