@@ -163,9 +163,8 @@ func (f *forgetMany) announce(c *invocation, selection replay.Selection) {
 	}
 
 	c.printNote(fmt.Sprintf("The list has %s, from line %d on.", output.Plural(list.Count, "ID"), list.FirstLine))
-	if list.JoinedLine > 0 {
-		c.printNote(fmt.Sprintf("warning: a quote in line %d joins several lines into one row. "+
-			"If those lines have IDs of their own, they are left out: export only the column with the IDs", list.JoinedLine))
+	if warning := list.Warning(); warning != "" {
+		c.printNote("warning: " + warning)
 	}
 	if list.WithoutID > 0 {
 		c.printNote("left out: " + output.Plural(list.WithoutID, "row") + " without an ID")

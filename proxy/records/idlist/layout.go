@@ -34,6 +34,9 @@ type layout struct {
 	width      int  // the number of headings; 0 if there are none
 	linesAbove int  // titles and headings
 	unquoted   bool // a quote is text; only with tabs
+	drawn      bool // see drawn.go
+	framed     bool // with drawn: each row begins and ends with a bar
+	chosen     bool // see List.ChoseColumn
 }
 
 // findLayout examines the beginning of a file.
@@ -48,13 +51,20 @@ func findLayout(file *io.SectionReader, column string) (layout, error) {
 		return layout{}, errors.New("this is a workbook, or text in an unknown encoding: save it as CSV UTF-8")
 	}
 
+	if drawn, found, err := findDrawnLayout(sample, column); found || err != nil {
+		return drawn, err
+	}
+
 	plain := layoutWithoutHeadings(sample)
 	if number, err := strconv.Atoi(column); err == nil && number > 0 {
 		plain.column = number - 1
+		if number > 1 && !strings.ContainsRune(sample, plain.delimiter) {
+			plain.delimiter = '|' // as psql and sqlite3 print columns that they do not align
+		}
 		return plain, nil
 	}
 
-	for _, delimiter := range string(plain.delimiter) + delimiters {
+	for _, delimiter := range string(plain.delimiter) + delimiters + "|" {
 		headed, found, err := findHeading(sample, delimiter, column)
 		if found || err != nil {
 			return headed, err
@@ -62,9 +72,17 @@ func findLayout(file *io.SectionReader, column string) (layout, error) {
 	}
 
 	if column != "" {
-		return layout{}, fmt.Errorf("no column has the heading %q: give --column a heading, or a number from 1", column)
+		return noSuchHeading(sample, column)
 	}
 	return plain, nil
+}
+
+// noSuchHeading returns the error for a wanted heading that is missing. For a query without rows, mysql prints nothing at all.
+func noSuchHeading(sample, column string) (layout, error) {
+	if strings.TrimFunc(sample, isPadding) == "" || strings.HasPrefix(sample, "Empty set") {
+		return layout{}, ErrEmpty
+	}
+	return layout{}, fmt.Errorf("no column has the heading %q: give --column a heading, or a number from 1", column)
 }
 
 func layoutWithoutHeadings(sample string) layout {
@@ -133,6 +151,9 @@ func normalize(heading string) string {
 }
 
 func (l layout) rows(text io.Reader) rowReader {
+	if l.drawn {
+		return drawnRows(text, l)
+	}
 	if l.unquoted {
 		return unquotedRows(text)
 	}

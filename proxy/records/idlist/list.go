@@ -1,8 +1,8 @@
 // Package idlist reads message IDs from a text file: one a line, or one column of a table as a spreadsheet or a database
 // saves it. A wrong ID can repeat work, so a file that has more than one reading is refused.
 //
-// A table has commas, semicolons or tabs, in UTF-8 or UTF-16. Blanks around an ID are removed. An ID that is listed
-// twice is read twice, so a dry run of forget counts it twice.
+// A table has commas, semicolons or tabs, or is drawn as psql and mysql print it. It is UTF-8 or UTF-16. Blanks
+// around an ID are removed. An ID that is listed twice is read twice, so a dry run of forget counts it twice.
 package idlist
 
 import (
@@ -18,11 +18,16 @@ import (
 // roundedNumber matches what a spreadsheet makes of a long number, such as 1.23457E+17.
 var roundedNumber = regexp.MustCompile(`^\d([.,]\d+)?E\+\d\d$`)
 
+// ErrEmpty is the error for a file without rows, apart from headings.
+var ErrEmpty = errors.New("the list has no IDs")
+
 // List is a valid list of IDs. It keeps none of them in memory.
 type List struct {
 	Count     int // of IDs, with repeats
 	FirstLine int // the line of the first ID
 	WithoutID int // rows that have other cells, but no ID
+
+	ChoseColumn bool // the file has several columns, and one has a usual heading of message IDs
 
 	// JoinedLine is where the first row with tabs begins that spans lines, or 0. If its quotes are only text, it hides IDs.
 	JoinedLine int
@@ -38,6 +43,7 @@ func Open(file *io.SectionReader, column string) (*List, error) {
 		return nil, err
 	}
 
+	layout.chosen = column == "" && layout.width > 1
 	list, err := openAs(file, layout)
 
 	// A spreadsheet always quotes correctly. A database's client prints tabs, and does not quote at all.
@@ -50,14 +56,26 @@ func Open(file *io.SectionReader, column string) (*List, error) {
 }
 
 func openAs(file *io.SectionReader, layout layout) (*List, error) {
-	list := &List{file: file, layout: layout}
+	list := &List{file: file, layout: layout, ChoseColumn: layout.chosen}
 	if err := list.eachRow(list.countRow); err != nil {
 		return nil, err
 	}
+	if list.Count == 0 && list.WithoutID > 0 {
+		return nil, errors.New("the column has no IDs: give --column the heading or number of another")
+	}
 	if list.Count == 0 {
-		return nil, errors.New("the list has no IDs")
+		return nil, ErrEmpty
 	}
 	return list, nil
+}
+
+// Warning says how the file may have been misread, or returns "".
+func (l *List) Warning() string {
+	if l.JoinedLine == 0 {
+		return ""
+	}
+	return fmt.Sprintf("a quote in line %d joins several lines into one row. "+
+		"If those lines have IDs of their own, they are left out: export only the column with the IDs", l.JoinedLine)
 }
 
 func (l *List) countRow(r row, id string) error {
