@@ -18,7 +18,7 @@ import (
 )
 
 // guardFunc narrows a selection to the dead letters for which an action is safe.
-type guardFunc func(*deadletters.Queue, context.Context, letter.Selector) letter.Selector
+type guardFunc func(*deadletters.Queue, context.Context, letter.Selector) (letter.Selector, error)
 
 // bulkAction is an action that changes all selected dead letters.
 type bulkAction struct {
@@ -50,7 +50,11 @@ func (b *bulkAction) selectAndRun(ctx context.Context, c *deadLetterCall) error 
 		c.queue = c.queue.ForDeletion()
 	}
 	if b.guard != nil {
-		c.selector = b.guard(c.queue, ctx, c.selector)
+		guarded, err := b.guard(c.queue, ctx, c.selector)
+		if err != nil {
+			return err
+		}
+		c.selector = guarded
 	}
 
 	selected, err := b.selectAndConfirm(ctx, c)
@@ -237,9 +241,9 @@ func setupDoneAction(flags *flag.FlagSet) action {
 		question:    "Has the service done the work of %d dead letter(s) of %s?",
 		run: func(ctx context.Context, c *deadLetterCall, selected deadletters.Selection) (deadletters.Result, error) {
 			if *force {
-				return c.queue.ForceDone(ctx, selected.Names, c.printProgress)
+				return c.queue.ForceDone(ctx, selected.Names, nil, c.printProgress)
 			}
-			return c.queue.MarkDone(ctx, selected.Names, c.printProgress)
+			return c.queue.MarkDone(ctx, selected.Names, nil, c.printProgress)
 		},
 	}
 	return markDone.declare(flags)

@@ -1,10 +1,12 @@
 package deadletters
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/deadletters/letter"
@@ -26,12 +28,15 @@ type Result struct {
 
 	Unconfirmed []reader.Unconfirmed `json:"unconfirmed,omitempty"` // only with an error; Notes name them
 
+	Missing  []letter.Name `json:"missing,omitempty"` // those of NotFound, sorted; Selection.Members has their IDs
+	Recorded Period        `json:"recorded,omitzero"` // by MarkDone, for UndoDone
+
 	ByReason   map[string]int  `json:"-"` // of Changed
 	Cautions   letter.Cautions `json:"-"` // of Changed
 	MissingIDs []string        `json:"-"` // those of Selector.IDs that no changed dead letter has
 	AtLimit    bool            `json:"-"` // the pass has ended at its limit, and not at the end of the queue
 
-	found    int  // different names
+	found    letter.Names
 	complete bool // the pass has ended without an error
 }
 
@@ -68,13 +73,34 @@ func (q *Queue) runAction(ctx context.Context, names letter.Names, act action, o
 
 // requireAll adds a NotFoundError to the outcome of an action, if a complete pass has not found all names.
 func (q *Queue) requireAll(names letter.Names, result Result, err error) (Result, error) {
-	if !result.complete || result.found == len(names) {
+	if !result.complete || len(result.found) == len(names) {
 		return result, err
 	}
 
-	result.NotFound = len(names) - result.found
-	notFound := q.notFound(fmt.Sprintf("%d of the dead letters are", result.NotFound), result.Scan)
-	return result, errors.Join(err, notFound)
+	for name := range names {
+		if !result.found[name] {
+			result.Missing = append(result.Missing, name)
+		}
+	}
+	slices.SortFunc(result.Missing, func(a, b letter.Name) int { return bytes.Compare(a[:], b[:]) })
+	result.NotFound = len(result.Missing)
+
+	subject := fmt.Sprintf("%d of the dead letters (%s) are", result.NotFound, joinNames(result.Missing))
+	return result, errors.Join(err, q.notFound(subject, result.Scan))
+}
+
+// joinNames returns the first few names, as --name takes them.
+func joinNames(names []letter.Name) string {
+	const maxShown = 20
+
+	var texts []string
+	for _, name := range names[:min(len(names), maxShown)] {
+		texts = append(texts, name.String())
+	}
+	if len(names) > maxShown {
+		return strings.Join(texts, ",") + " and more"
+	}
+	return strings.Join(texts, ",")
 }
 
 // apply carries out an action in one pass over the queue. The error includes the first refusal.
@@ -82,7 +108,7 @@ func (q *Queue) apply(ctx context.Context, act action, onProgress ProgressFunc) 
 	run := &actionRun{
 		queue:  q,
 		action: act,
-		sieve:  newSieve(act.selector),
+		sieve:  q.newSieve(act.selector),
 		found:  letter.Names{},
 		result: Result{ByReason: map[string]int{}, MissingIDs: slices.Clone(act.selector.IDs)},
 	}
@@ -110,7 +136,7 @@ func (q *Queue) apply(ctx context.Context, act action, onProgress ProgressFunc) 
 	result.Scan = scan
 	result.AtLimit = pass.LimitReached()
 	result.Refused = run.refused.Count
-	result.found = len(run.found)
+	result.found = run.found
 	result.complete = err == nil
 	return result, errors.Join(run.firstRefusal, err)
 }
@@ -131,7 +157,7 @@ type actionRun struct {
 
 // selects reports whether the action applies to a dead letter. It passes all others to action.onOther.
 func (r *actionRun) selects(dead republish.DeadLetter) bool {
-	r.sieve.twins.Remember(dead)
+	r.sieve.see(dead)
 
 	selected := r.sieve.selects(dead)
 	if !selected && r.action.onOther != nil {

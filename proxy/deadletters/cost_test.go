@@ -86,7 +86,7 @@ func costsWith(t *testing.T, count int) map[string]cost {
 		record("import", err)
 		_, err = o.Retry(ctx, halves[1], 0, meter.onProgress)
 		record("retry", err)
-		_, err = o.MarkDone(ctx, halves[0], meter.onProgress)
+		_, err = o.MarkDone(ctx, halves[0], nil, meter.onProgress)
 		record("done", err)
 	})
 

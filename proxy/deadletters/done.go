@@ -16,65 +16,79 @@ import (
 // MarkDone records a success for each dead letter, so that later duplicates are skipped, and then removes the dead
 // letter. Use it when the outcome was unknown, and the operator has found that the service did the work.
 // A dead letter that cannot have succeeded is refused.
-func (q *Queue) MarkDone(ctx context.Context, names letter.Names, onProgress ProgressFunc) (Result, error) {
-	return q.markDone(ctx, names, q.checkCanBeDone, onProgress)
+//
+// With a backup, which may be nil, the dead letters are exported first. UndoDone takes that and Result.Recorded.
+func (q *Queue) MarkDone(ctx context.Context, names letter.Names, backup Backup, onProgress ProgressFunc) (Result, error) {
+	return q.markDone(ctx, names, backup, q.checkCanBeDone, onProgress)
 }
 
-// ForceDone is like MarkDone, but also accepts a dead letter whose record was forgotten or lost.
-func (q *Queue) ForceDone(ctx context.Context, names letter.Names, onProgress ProgressFunc) (Result, error) {
-	return q.markDone(ctx, names, q.checkMayHaveSucceeded, onProgress)
+// ForceDone is like MarkDone, but also accepts a dead letter whose record is missing for no known cause.
+func (q *Queue) ForceDone(ctx context.Context, names letter.Names, backup Backup, onProgress ProgressFunc) (Result, error) {
+	return q.markDone(ctx, names, backup, q.checkMayHaveSucceeded, onProgress)
 }
 
 // doneCheck returns why a dead letter with this record must not be marked as done, or nil.
 type doneCheck func(republish.DeadLetter, recordLookup) error
 
-func (q *Queue) markDone(ctx context.Context, names letter.Names, check doneCheck, onProgress ProgressFunc) (Result, error) {
+func (q *Queue) markDone(ctx context.Context, names letter.Names, backup Backup, check doneCheck, onProgress ProgressFunc) (Result, error) {
+	saved, scan, err := q.writeBackup(ctx, names, backup, onProgress)
+	if err != nil {
+		return Result{Scan: scan}, fmt.Errorf("nothing was marked as done, because the backup is incomplete: %w", err)
+	}
+
 	records := q.openRecords()
 	defer records.close()
 
-	markDone := action{
-		name: "done",
-		decide: func(dead republish.DeadLetter) (reader.Step, error) {
-			if err := q.recordSuccess(ctx, records, dead, check); err != nil {
-				return reader.Keep(), err
-			}
-			return reader.Remove(), nil
-		},
+	var recorded Period
+	markDone := action{name: "done", sawOtherReader: scan.Held}
+	markDone.decide = func(dead republish.DeadLetter) (reader.Step, error) {
+		if !saved[letter.NameOf(dead)] {
+			return reader.Keep(), refusef("it is not in the backup, because another reader held it: mark it again")
+		}
+
+		stored := records.lookUp(ctx, dead)
+		if err := check(dead, stored); err != nil {
+			return reader.Keep(), err
+		}
+		if err := records.recordSuccess(ctx, dead, stored, &recorded); err != nil {
+			return reader.Keep(), err
+		}
+		return reader.Remove(), nil
 	}
 
-	return q.runAction(ctx, names, markDone, onProgress)
+	result, err := q.runAction(ctx, names, markDone, onProgress)
+	result.Recorded = recorded
+	return result, err
 }
 
-// recordSuccess writes to the store that the message of a dead letter has succeeded, unless check refuses.
-func (q *Queue) recordSuccess(
-	ctx context.Context, records recordStore, dead republish.DeadLetter, check doneCheck,
-) error {
-	stored := records.lookUp(ctx, dead)
-	if err := check(dead, stored); err != nil {
-		return err
-	}
+// recordSuccess writes to the store that the message of a dead letter has succeeded. If that is new, it extends recorded.
+func (r recordStore) recordSuccess(ctx context.Context, dead republish.DeadLetter, stored recordLookup, recorded *Period) error {
 	if dead.ID == "" { // a message without an ID has no record
 		return nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	// An interruption must not hide a success from the undo.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)
 	defer cancel()
 
 	envelope := republish.Envelope(letter.Original(dead))
 	success := dedup.Success{Fingerprint: id.FingerprintOf(envelope.Body), Kind: id.KindOf(&envelope).Tag(stored.id)}
 
-	_, err := records.store.SucceedAs(ctx, stored.Key, success, q.settings.Dedup.Retention)
+	record, err := r.store.SucceedAs(ctx, stored.Key, success, r.queue.Dedup.Retention)
 	if err != nil {
 		return fmt.Errorf("record the success in the store: %w", err)
 	}
 
+	if !stored.hasState(dedup.StateDone) && isMarkedAsDone(record) {
+		recorded.extend(record.At)
+	}
 	return nil
 }
 
 const (
 	missingRecordRefusal = "its record is not in this store. Check that DEDUP_ID_FROM, DEDUP_PREFIX, DEDUP_CONSUMER " +
-		"and the store's URL are those of the rabbitonce process. If they are, the record was forgotten, lost or never written: " +
-		"use dead-letters done with --force"
+		"and the store's URL are those of the rabbitonce process. If they are, the record was forgotten or never written: " +
+		"in a terminal, use dead-letters done with --force"
 	lostIDRefusal = "it had an ID, but DEDUP_ID_FROM=%s finds none. Use the settings with which it was dead-lettered"
 )
 
@@ -86,7 +100,7 @@ func (q *Queue) checkCanBeDone(dead republish.DeadLetter, stored recordLookup) e
 
 	// An unknown outcome leaves a record. Without it, the success may go to a place where the process does not look.
 	expectsRecord := hadRecord(dead) && !letter.IsOlderThan(dead, q.settings.Dedup.Retention)
-	if expectsRecord && !stored.Found {
+	if expectsRecord && !stored.Found && !stored.mayBeLost {
 		return refusef(missingRecordRefusal)
 	}
 

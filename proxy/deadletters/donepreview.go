@@ -18,27 +18,25 @@ type DonePreview struct {
 	Refusals []string // the ID and the reason, for the first few of Refused
 }
 
-// PreviewDone reads the selected dead letters and their records, and changes nothing.
+// PreviewDone is SelectDone, but also reads the records, and sorts out the dead letters that MarkDone would refuse.
 func (q *Queue) PreviewDone(ctx context.Context, selector letter.Selector, onProgress ProgressFunc) (DonePreview, Scan, error) {
 	records := q.openRecords()
 	defer records.close()
 
-	preview := DonePreview{Accepted: Selection{Names: letter.Names{}}}
-	scan, err := q.browse(ctx, selector, noLimit, onProgress, func(dead republish.DeadLetter) error {
-		stored := records.lookUp(ctx, dead)
-		err := q.checkCanBeDone(dead, stored)
-
-		switch {
-		case err == nil:
-			preview.Accepted.add(dead)
-		case errors.As(err, new(output.RefusedError)):
+	var preview DonePreview
+	selecting := q.newSelecting(selector)
+	selecting.forDone = true
+	selecting.accepts = func(dead republish.DeadLetter) (bool, error) {
+		err := q.checkCanBeDone(dead, records.lookUp(ctx, dead))
+		if errors.As(err, new(output.RefusedError)) {
 			preview.addRefused(dead, err)
-		default: // the store has failed
-			return err
+			return false, nil
 		}
-		return nil
-	})
+		return err == nil, err // the store may have failed
+	}
 
+	accepted, scan, err := selecting.run(ctx, onProgress)
+	preview.Accepted = accepted
 	return preview, scan, err
 }
 

@@ -23,9 +23,9 @@ func (q *Queue) NewIDsWarning() string {
 }
 
 // ForNewIDs returns selector without the copies that observe mode has sent, unless it asks for them.
-func (*Queue) ForNewIDs(_ context.Context, selector letter.Selector) letter.Selector {
+func (*Queue) ForNewIDs(_ context.Context, selector letter.Selector) (letter.Selector, error) {
 	selector.Guard = &letter.Guard{}
-	return selector
+	return selector, nil
 }
 
 // SendUnderNewIDs does what Edit does with an unchanged body, for many conflicts or messages without an ID. It refuses

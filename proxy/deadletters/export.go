@@ -16,7 +16,7 @@ func (q *Queue) Export(
 ) (Selection, Scan, error) {
 	var exported Selection
 	writer := archive.NewWriter(to)
-	scan, err := q.browseStored(ctx, newSieve(selector), noLimit, onProgress, func(dead republish.DeadLetter) error {
+	scan, err := q.browseStored(ctx, q.newSieve(selector), noLimit, onProgress, func(dead republish.DeadLetter) error {
 		exported.add(dead)
 		return writer.Write(dead)
 	})

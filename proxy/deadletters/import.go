@@ -23,6 +23,8 @@ const importBatchBytes = 1 << 20
 type Imported struct {
 	Imported int `json:"imported"`
 	Present  int `json:"present"` // left out, because the queue has them already
+
+	Forgotten int `json:"forgotten,omitempty"` // successes that UndoDone has deleted
 }
 
 // Import adds the dead letters of an export to the dead-letter queue. It skips those that are already there, so it can

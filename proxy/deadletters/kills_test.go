@@ -52,7 +52,7 @@ var interruptibles = map[string]interruptible{
 	"edit":          {"rejected", editAll, wantProcessed("new", "new", "new")},
 	"edit conflict": {"conflict", editAll, wantProcessed("new", "new", "new")},
 	"done": {"unknown-outcome", func(ctx context.Context, o operator, names letter.Names, _ *memoryBackup) error {
-		_, err := o.MarkDone(ctx, names, nil)
+		_, err := o.MarkDone(ctx, names, nil, nil)
 		return err
 	}, func(w *world.World, _ string) {
 		for _, id := range world.IDs("a", 3) {

@@ -14,7 +14,7 @@ import (
 	"rabbitonce/proxy/output"
 )
 
-// Summary describes a dead letter in a list. Equal copies share one Summary.
+// Summary describes a dead letter in a list. Equal copies and twins share one Summary.
 type Summary struct {
 	Name     letter.Name `json:"name"`
 	ID       string      `json:"id"` // "" if it has none; shortened beyond 512 bytes
@@ -33,7 +33,9 @@ type Summary struct {
 	Type       string `json:"type,omitempty"`
 	BodyStart  string `json:"-"` // only if a list cannot show the whole ID
 
-	Excerpt letter.Excerpt `json:"-"` // only in a Listing or a Sample
+	Excerpt letter.Excerpt `json:"-"`               // only in a Listing or a Sample
+	Value   string         `json:"value,omitempty"` // only in a Listing, at a Selector.By other than the ID
+	Body    *letter.Body   `json:"body,omitempty"`  // set only by ListWithBodies
 }
 
 // Event returns the routing key and the type.
@@ -73,6 +75,8 @@ type Listing struct {
 	UnknownOutcomes int `json:"-"`                   // how many of Total have the reason unknown-outcome
 	Undecided       int `json:"-"`                   // how many of those have not succeeded since
 	Succeeded       int `json:"succeeded,omitempty"` // how many of Total have succeeded since
+
+	Question *Question `json:"question,omitempty"` // only with a Selector.By other than the ID; of all pages together
 	Scan
 }
 
@@ -81,15 +85,39 @@ type Listing struct {
 func (q *Queue) List(
 	ctx context.Context, selector letter.Selector, offset, limit int, onProgress ProgressFunc,
 ) (Listing, error) {
-	if offset < 0 || limit < 0 {
+	return q.list(ctx, selector, newPageCollector(offset, limit), onProgress)
+}
+
+// ListWithBodies is like List, but each Summary has its Body.
+func (q *Queue) ListWithBodies(
+	ctx context.Context, selector letter.Selector, offset, limit int, onProgress ProgressFunc,
+) (Listing, error) {
+	page := newPageCollector(offset, limit)
+	page.withBodies = true
+	return q.list(ctx, selector, page, onProgress)
+}
+
+func (q *Queue) list(ctx context.Context, selector letter.Selector, page *pageCollector, onProgress ProgressFunc) (Listing, error) {
+	if page.offset < 0 || page.limit < 0 {
 		return Listing{}, output.Usagef("the offset and the limit of a list must be 0 or more")
 	}
 
-	collector := newPageCollector(offset, limit)
-	collector.searchText = selector.Text
-	scan, err := q.browseWithSuccesses(ctx, selector, onProgress, collector.add)
+	page.searchText = selector.Text
+	if selector.By.IsID() {
+		scan, err := q.browseWithSuccesses(ctx, selector, onProgress, page.add)
+		return page.listing(scan), err
+	}
 
-	return collector.listing(scan), err
+	page.valueOf = func(dead republish.DeadLetter) string { return q.valueOf(dead, selector.By) }
+	values := q.newQuestionCollector(selector)
+	scan, err := q.browseWithSuccesses(ctx, selector, onProgress, func(dead republish.DeadLetter, succeeded bool) {
+		page.add(dead, succeeded)
+		values.add(dead)
+	})
+
+	listing := page.listing(scan)
+	listing.Question = values.question()
+	return listing, err
 }
 
 // FindID returns up to limit dead letters with an ID, and up to limit longer IDs of dead letters that contain it.
@@ -117,9 +145,12 @@ type pageCollector struct {
 	limit  int // 0 is unlimited
 
 	searchText string // for the excerpts
+	withBodies bool
+	valueOf    func(republish.DeadLetter) string // may be nil
 
-	candidates      []Summary             // includes all that can be on the page or before it
-	copies          map[letter.Name]int32 // how often each name was seen
+	candidates      []Summary                   // includes all that can be on the page or before it
+	copies          map[letter.Name]int32       // how often each name was seen
+	firstTwins      map[letter.Name]letter.Name // by letter.TwinKey: the name under which the twins are listed
 	total           int
 	unknownOutcomes int // of total
 	undecided       int // of unknownOutcomes
@@ -132,6 +163,7 @@ func newPageCollector(offset, limit int) *pageCollector {
 		limit:      limit,
 		candidates: []Summary{},
 		copies:     map[letter.Name]int32{},
+		firstTwins: map[letter.Name]letter.Name{},
 	}
 }
 
@@ -150,7 +182,7 @@ func (c *pageCollector) listing(scan Scan) Listing {
 
 // add counts a dead letter, and makes it a candidate for the page unless it is a copy.
 func (c *pageCollector) add(dead republish.DeadLetter, succeeded bool) {
-	name := letter.NameOf(dead)
+	name := c.listedName(dead)
 	c.copies[name]++
 
 	isFirst := c.copies[name] == 1
@@ -172,6 +204,14 @@ func (c *pageCollector) add(dead republish.DeadLetter, succeeded bool) {
 	summary := summarize(dead)
 	summary.Succeeded = succeeded
 	summary.Excerpt = letter.ExcerptOf(dead, c.searchText)
+	if c.valueOf != nil {
+		summary.Value = republish.Shorten(c.valueOf(dead))
+	}
+	if c.withBodies {
+		body := letter.BodyOf(dead)
+		body.Content = nil // Text is bounded, and all that is printed
+		summary.Body = &body
+	}
 	c.candidates = append(c.candidates, summary)
 
 	// Sorting is costly, so let the candidates grow to twice the number that is needed.
@@ -179,6 +219,19 @@ func (c *pageCollector) add(dead republish.DeadLetter, succeeded bool) {
 	if hasTwiceTheNeeded {
 		c.sortAndTrim()
 	}
+}
+
+// listedName returns the name of the row that stands for a dead letter.
+func (c *pageCollector) listedName(dead republish.DeadLetter) letter.Name {
+	key, canHaveTwins := letter.TwinKey(dead)
+	if !canHaveTwins {
+		return letter.NameOf(dead)
+	}
+
+	if _, isTwin := c.firstTwins[key]; !isTwin {
+		c.firstTwins[key] = letter.NameOf(dead)
+	}
+	return c.firstTwins[key]
 }
 
 // isBeyondPage reports whether the nth oldest dead letter comes after the end of the page.

@@ -140,7 +140,8 @@ type Scan struct {
 	MovedToEnd  int `json:"-"` // still in the queue, but not in their old place
 
 	Unsearched int              `json:"unsearched,omitempty"` // left out because their bodies could not be searched for a text
-	LeftOut    []letter.LeftOut `json:"left_out,omitempty"`   // of a retry, because their work may be done
+	LeftOut    []letter.LeftOut `json:"left_out,omitempty"`   // of an action, because their work may be done, or may not
+	List       *ListReport      `json:"list,omitempty"`       // nil without Selector.List
 
 	RecordProblem string `json:"record_problem,omitempty"` // why a list may not mark all that have succeeded since
 
@@ -172,7 +173,7 @@ const noLimit = 0
 func (q *Queue) browse(
 	ctx context.Context, selector letter.Selector, limit int, onProgress ProgressFunc, visit func(republish.DeadLetter) error,
 ) (Scan, error) {
-	sieve := newSieve(selector)
+	sieve := q.newSieve(selector)
 	return q.browseStored(ctx, sieve, limit, onProgress, func(dead republish.DeadLetter) error {
 		return visit(sieve.twins.WithAnswer(dead))
 	})
@@ -210,7 +211,7 @@ func (q *Queue) browseStored(
 		CannotLoop: true,
 		Limit:      limit,
 		Selects: func(dead republish.DeadLetter) bool {
-			sieve.twins.Remember(dead)
+			sieve.see(dead)
 			if len(names) == 0 || names[letter.NameOf(dead)] { // others must not delay a named one
 				ahead.add(dead)
 			}

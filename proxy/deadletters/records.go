@@ -25,13 +25,15 @@ type recordStore struct {
 	store     *dedup.Store
 	ownsStore bool  // the store was opened for this call
 	err       error // why there is no store
+
+	loss *letter.StoreLoss // filled by the first lookUp that finds no record
 }
 
 // openRecords uses the store of Options, or else opens the configured store. A failure to open it is reported by lookUp.
 // The caller must close the result.
 func (q *Queue) openRecords() recordStore {
 	if q.store != nil {
-		return recordStore{queue: q.settings, store: q.store}
+		return recordStore{queue: q.settings, store: q.store, loss: new(letter.StoreLoss)}
 	}
 	if q.cfg.Dedup.Store == dedup.StoreMemory {
 		return recordStore{queue: q.settings, err: errMemoryStore}
@@ -43,6 +45,7 @@ func (q *Queue) openRecords() recordStore {
 		store:     store,
 		ownsStore: err == nil,
 		err:       err,
+		loss:      new(letter.StoreLoss),
 	}
 }
 
@@ -68,7 +71,12 @@ func (r recordStore) lookUp(ctx context.Context, dead republish.DeadLetter) reco
 
 	key := id.Key(r.queue.Dedup.Prefix, r.queue.Dedup.Consumer, messageID)
 	sighting, err := r.store.Look(ctx, key)
-	return recordLookup{Sighting: sighting, id: messageID, err: err}
+
+	stored := recordLookup{Sighting: sighting, id: messageID, err: err}
+	if err == nil && !sighting.Found && hadRecord(dead) {
+		stored.mayBeLost = r.precedesLoss(ctx, dead)
+	}
+	return stored
 }
 
 // describe returns the record as the inspect command shows it, or nil if there is none or it cannot be read.
@@ -93,6 +101,8 @@ type recordLookup struct {
 	dedup.Sighting
 	id  id.ID
 	err error // why the store could not be asked
+
+	mayBeLost bool // there is no record, and the store has lost records since the dead letter was written
 }
 
 // everUnknown reports whether there is a record, and one of its attempts had an unknown outcome.

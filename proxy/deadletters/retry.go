@@ -33,6 +33,7 @@ func (q *Queue) RetryGuard() letter.Guard {
 
 	// Under the other policies, a replica asks before it sends an unknown outcome again, or the service skips repeats.
 	guard := letter.Guard{Conflicts: true, UnknownOutcomes: policy == forward.UnknownDeadLetter, Ordered: q.settings.Ordering.Enabled()}
+	guard.MinAge = q.settings.Forward.Timeout
 	if policy == forward.UnknownDeadLetter || policy == forward.UnknownLookup {
 		guard.MaxAge = q.settings.Dedup.Retention
 	}
@@ -40,29 +41,32 @@ func (q *Queue) RetryGuard() letter.Guard {
 }
 
 // ForRetry returns selector without the dead letters whose work may be done, unless it asks for them: see letter.Guard.
-func (q *Queue) ForRetry(ctx context.Context, selector letter.Selector) letter.Selector {
+// It fails if only the store can tell which those are, and cannot be read.
+func (q *Queue) ForRetry(ctx context.Context, selector letter.Selector) (letter.Selector, error) {
 	guard := q.RetryGuard()
-	if guard.MaxAge > 0 && selector.Names == nil {
-		guard.StoreLostAt = q.lastStoreLoss(ctx)
+	selector.Guard = &guard
+	if guard.MaxAge == 0 || selector.Names != nil {
+		return selector, nil
 	}
 
-	selector.Guard = &guard
-	return selector
-}
-
-// lastStoreLoss returns when the store was last found to have lost records. It is zero if the store cannot tell.
-func (q *Queue) lastStoreLoss(ctx context.Context) time.Time {
 	records := q.openRecords()
 	defer records.close()
-	if records.err != nil {
-		return time.Time{}
+
+	// These selections vouch for their dead letters, so the loss only adds to what the operator is told.
+	if !selector.Since.IsZero() || len(selector.IDs) > 0 || selector.List != nil {
+		guard.StoreLoss, _ = records.lastLoss(ctx, successTimeout) //nolint:errcheck // such a retry works without the store
+		return selector, nil
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, successTimeout)
-	defer cancel()
+	loss, err := records.lastLoss(ctx, storeTimeout)
+	if err != nil {
+		return selector, fmt.Errorf("nothing was retried, because the store cannot tell whether it has lost records: %w. "+
+			"After a loss, a retry can repeat the work of a resend. Try again when the store answers, "+
+			"or select with %ssince and a time after any loss", err, q.syntax.Prefix)
+	}
 
-	marker, _ := records.store.ReadMarker(ctx, q.settings.Dedup.Prefix) //nolint:errcheck // a retry must also work without the store
-	return marker.Lost
+	guard.StoreLoss = loss
+	return selector, nil
 }
 
 // Retry puts the dead letters with these names back into their queue. rate is as in Redrive.
@@ -95,7 +99,10 @@ type Redrive struct {
 // are selected by name does it recognise equal copies, of which it sends one.
 func (q *Queue) Redrive(ctx context.Context, redrive Redrive, onProgress ProgressFunc) (Result, error) {
 	began := time.Now()
-	selector := q.ForRetry(ctx, redrive.Selector)
+	selector, err := q.ForRetry(ctx, redrive.Selector)
+	if err != nil {
+		return Result{}, err
+	}
 
 	// Only the whole queue shows which unknown outcomes share an ID, and whether any dead letter is left out.
 	mayBreakOrder := selector.Guard.Ordered && selector.Names == nil
@@ -107,7 +114,7 @@ func (q *Queue) Redrive(ctx context.Context, redrive Redrive, onProgress Progres
 		}
 
 		survey = scan
-		selector.Names = selected.Names
+		selector = letter.Selector{Names: selected.Names, IDs: selector.IDs} // a twin may not meet the other conditions
 	}
 
 	var sent Selection

@@ -1,9 +1,6 @@
 package deadletters
 
 import (
-	"cmp"
-	"context"
-	"slices"
 	"strings"
 
 	"rabbitonce/dedup"
@@ -12,35 +9,61 @@ import (
 	"rabbitonce/proxy/output"
 )
 
-// ErrBreaksOrder refuses a retry that would leave out dead letters of an ordered queue. Scan.LeftOut describes them.
-var ErrBreaksOrder error = output.RefusedError{Text: "nothing was retried: the queue has ORDERING, " +
-	"so no dead letter may overtake one that is left out. First mark as done or discard those whose work is done. " +
-	"Then retry the rest together, which keeps their order. A retry by their names leaves none out"}
+// maxMembers bounds the memory of a Selection that needs no complete Members.
+const maxMembers = 2000
 
-// Selection is a set of dead letters. Equal copies count once, unless they may be different messages: see
-// letter.HasAmbiguousName.
+// Selection is a set of dead letters. Twins count once, and so do equal copies, unless they may be different messages:
+// see letter.TwinKey and letter.HasAmbiguousName.
 type Selection struct {
 	Names      letter.Names
-	Count      int      // can exceed len(Names)
+	Count      int      // can differ from len(Names)
 	MissingIDs []string // set by Select: those of Selector.IDs that no selected dead letter has
+	Members    []Member // set by Select: all that count if it selects by a list, or else the first maxMembers
 
 	unknownOutcomes int
 	sentCopies      int
-	old             int         // set by Select for a retry
-	byID            lettersByID // set by Select, if it selects by ID or asks for unknown outcomes
+	withoutID       int
+	old             int       // set by Select for a retry
+	byID            namesakes // set by Select, if it selects by ID or asks for unknown outcomes
+
+	twinKeys    letter.Names
+	leftOutKeys letter.Names // that were in twinKeys
 }
 
-// add puts a dead letter into the selection. It returns false for a copy, which does not count.
+// Member names a dead letter for the operator.
+type Member struct {
+	Name  letter.Name `json:"name"`
+	ID    string      `json:"id"`
+	Value string      `json:"value,omitempty"` // at Selector.By
+}
+
+func memberOf(dead republish.DeadLetter, value string) Member {
+	return Member{Name: letter.NameOf(dead), ID: republish.Shorten(dead.ID), Value: republish.Shorten(value)}
+}
+
+// String returns the name and the ID, and the value if that says more.
+func (m Member) String() string {
+	text := m.Name.String() + "  " + output.DisplayID(output.ListedID(m.ID))
+	if m.Value != "" && m.Value != m.ID {
+		text += "  " + output.DisplayID(output.ListedID(m.Value))
+	}
+	return text
+}
+
+// add puts a dead letter into the selection. It returns false for a copy or a twin, which does not count.
 func (s *Selection) add(dead republish.DeadLetter) bool {
 	name := letter.NameOf(dead)
 	if s.Names[name] && !letter.HasAmbiguousName(dead) {
 		return false
 	}
+	addName(&s.Names, name)
 
-	if s.Names == nil {
-		s.Names = letter.Names{}
+	if key, canHaveTwins := letter.TwinKey(dead); canHaveTwins {
+		if s.twinKeys[key] {
+			return false
+		}
+		addName(&s.twinKeys, key)
 	}
-	s.Names[name] = true
 
 	s.Count++
 	if letter.HasReason(dead, dedup.ReasonUnknownOutcome) {
@@ -49,8 +72,32 @@ func (s *Selection) add(dead republish.DeadLetter) bool {
 	if letter.IsSentCopy(dead) {
 		s.sentCopies++
 	}
+	if dead.ID == "" {
+		s.withoutID++
+	}
 
 	return true
+}
+
+// remove takes out a dead letter that add has counted.
+func (s *Selection) remove(dead namesake) {
+	delete(s.Names, dead.name)
+	if s.twinKeys[dead.twinKey] {
+		delete(s.twinKeys, dead.twinKey)
+		addName(&s.leftOutKeys, dead.twinKey)
+	}
+
+	s.Count--
+	if dead.reason == dedup.ReasonUnknownOutcome.String() {
+		s.unknownOutcomes--
+	}
+}
+
+func addName(names *letter.Names, name letter.Name) {
+	if *names == nil {
+		*names = letter.Names{}
+	}
+	(*names)[name] = true
 }
 
 // RetryWarning says that a retry can repeat work. It is "" if no dead letter has an unknown outcome, is too old, or is a
@@ -71,48 +118,4 @@ func (s *Selection) RetryWarning() string {
 	}
 
 	return strings.Join(causes, ", and ") + ": a retry can repeat the work, so check in the service first"
-}
-
-// Select returns the selected dead letters, whose names an action then takes. For a retry, it leaves out an unknown
-// outcome that shares its ID with another selected dead letter, unless it is selected by name. It can return ErrBreaksOrder.
-func (q *Queue) Select(ctx context.Context, selector letter.Selector, onProgress ProgressFunc) (Selection, Scan, error) {
-	selected := Selection{
-		Names:      letter.Names{},
-		MissingIDs: slices.Compact(slices.Sorted(slices.Values(selector.IDs))),
-		byID:       lettersByID{},
-	}
-
-	guard := cmp.Or(selector.Guard, &letter.Guard{})
-	asksForUnknown := guard.AsksForUnknownOutcomes(selector)
-
-	sieve := newSieve(selector)
-	scan, err := q.browseStored(ctx, sieve, noLimit, onProgress, func(dead republish.DeadLetter) error {
-		if !selected.add(dead) {
-			return nil
-		}
-
-		selected.MissingIDs = slices.DeleteFunc(selected.MissingIDs, func(id string) bool { return id == dead.ID })
-		if guard.IsOld(dead) {
-			selected.old++
-		}
-		if asksForUnknown || len(selector.IDs) > 0 {
-			selected.byID.add(dead)
-		}
-		return nil
-	})
-
-	if asksForUnknown {
-		for name := range selected.byID.unknownAmongOthers() {
-			delete(selected.Names, name)
-			selected.Count--
-			selected.unknownOutcomes--
-			sieve.doubts[letter.DoubtSharedID]++
-		}
-		sieve.report(&scan)
-	}
-
-	if err == nil && guard.Ordered && len(scan.LeftOut) > 0 {
-		return Selection{}, scan, ErrBreaksOrder
-	}
-	return selected, scan, err
 }

@@ -2,6 +2,7 @@ package deadletters
 
 import (
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -15,52 +16,76 @@ import (
 // An ID does not always name one dead letter. Different events can share it, and after a lost confirm the queue can hold
 // a dead letter beside the one that its retry has made. What the operator knows of one does not hold for the other.
 
-// lettersByID holds the selected dead letters of each ID.
-type lettersByID map[string][]namesake
+// namesakes holds the selected dead letters of each ID, or of each value at a place.
+type namesakes map[string][]namesake
 
-// namesake is what tells a dead letter from others with its ID.
+// namesake is what tells a dead letter from others with its ID or value.
 type namesake struct {
-	name   letter.Name
-	reason string
-	size   int
+	name    letter.Name
+	twinKey letter.Name
+	id      string
+	reason  string
+	size    int
 
 	digest string // see letter.Digest
 	event  string // see letter.EventKey
 	deadID string
 }
 
-// add notes a dead letter, unless it has no ID.
-func (l lettersByID) add(dead republish.DeadLetter) {
-	if dead.ID == "" {
-		return
+// add notes a dead letter, unless its ID or value is "".
+func (l namesakes) add(key string, dead republish.DeadLetter) {
+	if key != "" {
+		l[key] = append(l[key], namesakeOf(dead))
 	}
+}
 
-	l[dead.ID] = append(l[dead.ID], namesake{
-		name:   letter.NameOf(dead),
-		reason: dead.Reason,
-		size:   len(dead.Body),
-		digest: letter.Digest(dead),
-		event:  letter.EventKey(dead),
-		deadID: letter.Annotation(dead, "dead-id"),
-	})
+func namesakeOf(dead republish.DeadLetter) namesake {
+	twinKey, _ := letter.TwinKey(dead)
+	return namesake{
+		name:    letter.NameOf(dead),
+		twinKey: twinKey,
+		id:      dead.ID,
+		reason:  dead.Reason,
+		size:    len(dead.Body),
+		digest:  letter.Digest(dead),
+		event:   letter.EventKey(dead),
+		deadID:  letter.Annotation(dead, "dead-id"),
+	}
 }
 
 // unknownAmongOthers returns the unknown outcomes that share their ID with another event or another attempt.
-func (l lettersByID) unknownAmongOthers() letter.Names {
-	names := letter.Names{}
-	for _, all := range l {
-		isOther := func(n namesake) bool { return !n.isSameEvent(all[0]) || n.deadID != all[0].deadID }
-		if !slices.ContainsFunc(all, isOther) {
-			continue
-		}
+func (l namesakes) unknownAmongOthers() (unknown []namesake) {
+	isOther := func(a, b namesake) bool { return !a.isSameEvent(b) || a.deadID != b.deadID }
 
-		for _, n := range all {
-			if n.reason == dedup.ReasonUnknownOutcome.String() {
-				names[n.name] = true
+	for _, n := range l.mixed(isOther) {
+		if n.reason == dedup.ReasonUnknownOutcome.String() {
+			unknown = append(unknown, n)
+		}
+	}
+	return unknown
+}
+
+// ofDifferentEvents yields the dead letters that share their value with another event. Without an ID, each is an event.
+func (l namesakes) ofDifferentEvents() iter.Seq2[string, namesake] {
+	return l.mixed(func(a, b namesake) bool { return a.id == "" || a.id != b.id || !a.isSameEvent(b) })
+}
+
+// mixed yields all dead letters of each key under which some differ, in the order of the keys.
+func (l namesakes) mixed(differ func(a, b namesake) bool) iter.Seq2[string, namesake] {
+	return func(yield func(string, namesake) bool) {
+		for _, key := range slices.Sorted(maps.Keys(l)) {
+			all := l[key]
+			if !slices.ContainsFunc(all[1:], func(n namesake) bool { return differ(all[0], n) }) {
+				continue
+			}
+
+			for _, n := range all {
+				if !yield(key, n) {
+					return
+				}
 			}
 		}
 	}
-	return names
 }
 
 func (n namesake) isSameEvent(other namesake) bool {

@@ -132,7 +132,11 @@ func (p *confirmPage) readSelection(
 	ctx context.Context, selector letter.Selector, onProgress deadletters.ProgressFunc,
 ) (deadletters.Selection, deadletters.Scan, error) {
 	if p.action == retryAction {
-		selector = p.queue.deadLetters.ForRetry(ctx, selector)
+		guarded, err := p.queue.deadLetters.ForRetry(ctx, selector)
+		if err != nil {
+			return deadletters.Selection{}, deadletters.Scan{}, err
+		}
+		selector = guarded
 	}
 	if p.action != doneAction {
 		return p.queue.deadLetters.Select(ctx, selector, onProgress)

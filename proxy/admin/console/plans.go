@@ -109,7 +109,7 @@ func (p *plan) execute(
 	case retryAction:
 		result, err = p.queue.deadLetters.Retry(ctx, selected.Names, rate, onProgress)
 	case doneAction:
-		result, err = p.queue.deadLetters.MarkDone(ctx, selected.Names, onProgress)
+		result, err = p.queue.deadLetters.MarkDone(ctx, selected.Names, nil /* no backup */, onProgress)
 	case discardAction:
 		var noBackup deadletters.Backup // the operator has downloaded an export, or has declined to
 		result, err = p.queue.deadLetters.Discard(ctx, selected.Names, noBackup, onProgress)

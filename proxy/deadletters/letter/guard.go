@@ -11,7 +11,7 @@ import (
 	"rabbitonce/proxy/status/failure"
 )
 
-// Doubt is why the work of a dead letter may be done already. All but the last two are named after its reason.
+// Doubt is why the work of a dead letter may be done already. The first few are named after its reason.
 type Doubt string
 
 // The doubts.
@@ -23,6 +23,27 @@ const (
 	DoubtConflictUnknown Doubt = failure.ConflictUnknown
 	DoubtOld             Doubt = "old"       // a resend may have succeeded, and its record expired or was lost
 	DoubtSharedID        Doubt = "shared-id" // an unknown outcome beside another dead letter of its ID
+	DoubtRecent          Doubt = "recent"    // an unknown outcome whose request may still be running
+)
+
+// The doubts of a selection by a list.
+const (
+	DoubtListed       Doubt = "in-list"
+	DoubtNoValue      Doubt = "no-value"
+	DoubtSimilarValue Doubt = "similar-value"
+	DoubtSharedValue  Doubt = "shared-value"
+)
+
+// StoreLoss says until when the store may have lost records. The zero value means that it cannot tell.
+type StoreLoss struct {
+	At    time.Time
+	Cause string // as in dedup.Marker, or one of the following
+}
+
+// The causes of a StoreLoss that no replica has noticed.
+const (
+	LossNewMarker = "new-marker"
+	LossNoMarker  = "no-marker"
 )
 
 // Guard says which dead letters a bulk action leaves out, unless the selection asks for them. It always leaves out the
@@ -31,21 +52,24 @@ type Guard struct {
 	Conflicts       bool
 	UnknownOutcomes bool
 	MaxAge          time.Duration // 0 allows any age
-	StoreLostAt     time.Time     // with MaxAge, an earlier dead letter is old too
+	StoreLoss       StoreLoss     // with MaxAge, an earlier dead letter is old too
+	MinAge          time.Duration // of an unknown outcome
 	Ordered         bool          // none may be retried ahead of one that is left out
 }
 
 // Doubt returns why a selected dead letter must be left out, or NoDoubt. A selection asks for a dead letter by its name,
 // or else for each of its doubts:
-//   - for an unknown outcome by its reason or its ID
+//   - for an unknown outcome by its reason, its ID or a list
+//   - for a recent unknown outcome by its ID, or with any Until
 //   - for a conflict by its reason, because it has the ID of another message
-//   - for an old one by its ID, or with an Until that only old ones meet
+//   - for an old one by its ID or a list, or with an Until that only old ones meet
 func (g Guard) Doubt(s Selector, dead republish.DeadLetter) Doubt {
 	if s.Names != nil {
 		return NoDoubt
 	}
 
 	byID := len(s.IDs) > 0
+	oneByOne := byID || s.List != nil
 	byReason := slices.Contains(s.Reasons, dead.Reason)
 	byAge := !s.Until.IsZero() && !s.Until.After(g.oldUntil())
 
@@ -53,13 +77,19 @@ func (g Guard) Doubt(s Selector, dead republish.DeadLetter) Doubt {
 	isUnknown := g.UnknownOutcomes && HasReason(dead, dedup.ReasonUnknownOutcome)
 
 	switch {
-	case isConflict && !byReason, isUnknown && !byReason && !byID:
+	case isConflict && !byReason, isUnknown && !byReason && !oneByOne:
 		return Doubt(dead.Reason)
-	case g.IsOld(dead) && !byAge && !byID:
+	case isUnknown && !byID && s.Until.IsZero() && g.isRecent(dead):
+		return DoubtRecent
+	case g.IsOld(dead) && !byAge && !oneByOne:
 		return DoubtOld
 	default:
 		return NoDoubt
 	}
+}
+
+func (g Guard) isRecent(dead republish.DeadLetter) bool {
+	return g.MinAge > 0 && time.Since(dead.DeadAt) < g.MinAge
 }
 
 // IsOld reports whether a dead letter may be older than the records in the store.
@@ -70,16 +100,16 @@ func (g Guard) IsOld(dead republish.DeadLetter) bool {
 // oldUntil returns the time before which the record of a success may be gone.
 func (g Guard) oldUntil() time.Time {
 	if g.followsStoreLoss() {
-		return g.StoreLostAt
+		return g.StoreLoss.At
 	}
 	return time.Now().Add(-g.MaxAge)
 }
 
-func (g Guard) followsStoreLoss() bool { return time.Since(g.StoreLostAt) < g.MaxAge }
+func (g Guard) followsStoreLoss() bool { return time.Since(g.StoreLoss.At) < g.MaxAge }
 
 // AsksForUnknownOutcomes reports whether s lifts the guard from unknown outcomes that it does not name.
 func (g Guard) AsksForUnknownOutcomes(s Selector) bool {
-	asks := len(s.IDs) > 0 || slices.Contains(s.Reasons, dedup.ReasonUnknownOutcome.String())
+	asks := len(s.IDs) > 0 || s.List != nil || slices.Contains(s.Reasons, dedup.ReasonUnknownOutcome.String())
 	return g.UnknownOutcomes && s.Names == nil && asks
 }
 
@@ -93,6 +123,8 @@ type LeftOut struct {
 	Option string `json:"option,omitempty"`
 	Value  string `json:"value,omitempty"`
 }
+
+const decideByName = "Look in the service, and decide about each by its name"
 
 // Explain describes the dead letters that were left out, given their number for each doubt, and the reasons of all that
 // were selected.
@@ -108,6 +140,8 @@ func (g Guard) Explain(counts map[Doubt]int, reasons []string) []LeftOut {
 	all := []LeftOut{
 		byReason(DoubtUnknownOutcome, "The service may have done their work. "+failure.LookInTheService+
 			" Mark each as done if it is there, and "+g.howToRetry()+" if it is missing"),
+		{Doubt: DoubtRecent, Advice: "Their outcome became unknown less than FORWARD_TIMEOUT (" + output.Duration(g.MinAge) + ") ago, " +
+			"perhaps through an earlier retry. " + failure.LookInTheService + " Do not rely on an earlier look"},
 		{Doubt: DoubtSharedID, Advice: "Their outcome is unknown, and other dead letters have the same ID: " +
 			"different events, or a retry that has been sent already. Look in the service, and decide about each by its name"},
 		byReason(DoubtConflict, "Another message had their ID. Compare the two. "+failure.ConflictAdvice+
@@ -115,6 +149,11 @@ func (g Guard) Explain(counts map[Doubt]int, reasons []string) []LeftOut {
 		byReason(DoubtConflictSent, "Observe mode has already sent them. "+failure.ConflictSentAdvice),
 		byReason(DoubtConflictUnknown, "Observe mode has already sent them. "+failure.ConflictUnknownAdvice),
 		g.explainOld(),
+		{Doubt: DoubtListed, Advice: "Their value is in the list, so their work may be done. " + decideByName},
+		{Doubt: DoubtNoValue, Advice: "They have no value that a query can ask for. " + decideByName},
+		{Doubt: DoubtSimilarValue, Advice: "The list has their value in another spelling, such as another case, " +
+			"so their work may be done. " + decideByName},
+		{Doubt: DoubtSharedValue, Advice: "Different events have the same value, so the list cannot tell whose work is done. " + decideByName},
 	}
 
 	for i := range all {
@@ -124,17 +163,34 @@ func (g Guard) Explain(counts map[Doubt]int, reasons []string) []LeftOut {
 }
 
 func (g Guard) explainOld() LeftOut {
-	limit := "DEDUP_RETENTION (" + output.Duration(g.MaxAge) + ")"
+	why := "They are older than DEDUP_RETENTION (" + output.Duration(g.MaxAge) + ")"
 	until := g.MaxAge.String()
 	if g.followsStoreLoss() {
-		limit = "the store's last loss of records"
-		until = output.FormatMoment(g.StoreLostAt)
+		why = g.StoreLoss.explain()
+		until = output.FormatMoment(g.StoreLoss.At)
 	}
 
 	return LeftOut{
 		Doubt: DoubtOld, Option: "until", Value: until,
-		Advice: "They are older than " + limit + ", so a resend may have succeeded and been forgotten. " +
+		Advice: why + ", so a resend may have succeeded and been forgotten. " +
 			"Look for each in the service. Discard it if its work is there, and " + g.howToRetry() + " if not",
+	}
+}
+
+// explain says why the store may lack the records of some dead letters, as the beginning of a sentence.
+func (l StoreLoss) explain() string {
+	at := l.At.UTC().Format(time.RFC3339)
+
+	switch l.Cause {
+	case LossNoMarker:
+		return "The store shows no trace of a replica with this DEDUP_PREFIX: it is another store, or it has lost its records"
+	case LossNewMarker:
+		return "They are older than the store's records, which begin at " + at + ", after a first start or a loss"
+	case "evicted":
+		return "Redis has evicted keys since they were dead-lettered, last at " + at + ". It does not tell whether those were " +
+			"another program's keys or records of rabbitonce"
+	default:
+		return "They are older than the store's last loss of records (" + l.Cause + ", noticed at " + at + ")"
 	}
 }
 

@@ -162,13 +162,16 @@ func CheckReason(reason string) error {
 	return nil
 }
 
-// SplitList splits a comma-separated list. A comma within an entry is written \,.
+// blanksAtComma matches a comma between entries, as people type it.
+var blanksAtComma = regexp.MustCompile(`\s*,\s*`)
+
+// SplitList splits a comma-separated list, and drops the blanks around its commas. A comma within an entry is written \,.
 func SplitList(text string) (entries []string, err error) {
 	// Hide the escaped commas from the split, behind a byte that cannot occur in a command-line argument.
 	const placeholder = "\x00"
 	text = strings.ReplaceAll(text, `\,`, placeholder)
 
-	for entry := range strings.SplitSeq(text, ",") {
+	for _, entry := range blanksAtComma.Split(text, -1) {
 		if entry == "" {
 			return nil, errors.New("an entry of the list is empty")
 		}
@@ -178,7 +181,7 @@ func SplitList(text string) (entries []string, err error) {
 	return entries, nil
 }
 
-// JoinList is the inverse of SplitList.
+// JoinList is the inverse of SplitList, except for blanks next to the commas that it adds.
 func JoinList(entries []string) string {
 	escaped := make([]string, len(entries))
 	for i, entry := range entries {

@@ -24,6 +24,12 @@ type Selector struct {
 
 	BodyDigest string // see Digest
 
+	// List, if not nil, selects the dead letters whose value at By is in it. With Except, it selects those of which it shows
+	// that their value is missing. Match ignores all three, because a value can depend on the queue's settings.
+	List   *Values
+	By     Place // without List, only the value that a listing shows
+	Except bool
+
 	// Guard, if not nil, leaves out selected dead letters whose work may be done. It is no condition, and Match ignores it.
 	Guard *Guard
 }
@@ -39,6 +45,7 @@ func (s Selector) IsZero() bool {
 		s.Text == "" &&
 		len(s.Groups) == 0 &&
 		s.Names == nil &&
+		s.List == nil &&
 		s.BodyDigest == "" &&
 		s.Events.IsZero()
 }

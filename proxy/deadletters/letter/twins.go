@@ -1,9 +1,12 @@
 package letter
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"hash/maphash"
 	"maps"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/republish"
 )
@@ -28,18 +31,18 @@ type lastAnswer [len(answerHeaders)]any
 // Otherwise it is in the group rejectedWithoutResponse.
 type TwinFinder struct {
 	seed          maphash.Seed
-	recent, older map[twinKey]lastAnswer
+	recent, older map[answerKey]lastAnswer
 }
 
-// twinKey is what a twin has in common with its original.
-type twinKey struct {
+// answerKey is what a twin has in common with its original.
+type answerKey struct {
 	id, deadID string
 	bodyHash   uint64
 }
 
 // NewTwinFinder returns a finder that has seen no dead letter.
 func NewTwinFinder() *TwinFinder {
-	return &TwinFinder{seed: maphash.MakeSeed(), recent: map[twinKey]lastAnswer{}}
+	return &TwinFinder{seed: maphash.MakeSeed(), recent: map[answerKey]lastAnswer{}}
 }
 
 // Remember notes the answer of a dead letter, if it has one, for its twins.
@@ -51,7 +54,7 @@ func (f *TwinFinder) Remember(dead republish.DeadLetter) {
 
 	if len(f.recent) == twinDistance {
 		f.older = f.recent
-		f.recent = map[twinKey]lastAnswer{}
+		f.recent = map[answerKey]lastAnswer{}
 	}
 	f.recent[f.keyOf(dead)] = answer
 }
@@ -89,8 +92,8 @@ func (f *TwinFinder) originalOf(twin republish.DeadLetter) (original lastAnswer,
 	return original, found
 }
 
-func (f *TwinFinder) keyOf(dead republish.DeadLetter) twinKey {
-	return twinKey{id: dead.ID, deadID: Annotation(dead, "dead-id"), bodyHash: maphash.Bytes(f.seed, dead.Body)}
+func (f *TwinFinder) keyOf(dead republish.DeadLetter) answerKey {
+	return answerKey{id: dead.ID, deadID: Annotation(dead, "dead-id"), bodyHash: maphash.Bytes(f.seed, dead.Body)}
 }
 
 func mayBeTwin(dead republish.DeadLetter) bool {
@@ -115,4 +118,16 @@ func (a lastAnswer) addTo(delivery broker.Delivery) *broker.Delivery {
 		}
 	}
 	return &delivery
+}
+
+// TwinKey returns what an unknown outcome has in common with the dead letters of its duplicates: the ID, the dead-id, the
+// body and the kind. Their names differ, but they are copies, and one decision settles them all.
+func TwinKey(dead republish.DeadLetter) (key Name, canHaveTwins bool) {
+	deadID := Annotation(dead, "dead-id")
+	if dead.ID == "" || deadID == "" || !HasReason(dead, dedup.ReasonUnknownOutcome) {
+		return Name{}, false
+	}
+
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %s", dead.ID, deadID, EventKey(dead), Digest(dead)))
+	return Name(sum[:len(key)]), true
 }

@@ -1,0 +1,132 @@
+package letter
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"rabbitonce/proxy/output"
+	"rabbitonce/proxy/records/idlist"
+)
+
+// The limits of a list, which is kept in memory.
+const (
+	MaxListBytes  = 32 << 20
+	MaxListValues = 500_000
+
+	maxValueBytes = 512
+)
+
+// Values is a list of IDs, or of the values at a Place, as an application's database has answered. It never changes.
+type Values struct {
+	Warning string // how the list may have been misread, or ""
+
+	all   []string // without repeats, in the list's order
+	exact map[string]bool
+	plain map[string]bool // by plainForm, of the values that differ from it
+}
+
+// ReadValues reads a list as package idlist does. column is the heading or the number of its column, or "" to find it.
+// The list may be empty. The errors are UsageErrors.
+func ReadValues(input io.Reader, column string, by Place) (*Values, error) {
+	list, err := openList(input, column)
+	if errors.Is(err, idlist.ErrEmpty) {
+		return &Values{}, nil
+	}
+	if err != nil {
+		return nil, output.Usagef("%v", err)
+	}
+
+	if list.Count > MaxListValues {
+		return nil, output.Usagef("the list has more than %s values: %s", output.Number(MaxListValues), askForLess)
+	}
+	if list.ChoseColumn && !by.IsID() { // it has chosen the message IDs
+		return nil, output.Usagef("there are several columns: give --column the heading or number of the one that has %s", by)
+	}
+
+	values := &Values{Warning: list.Warning(), exact: make(map[string]bool, list.Count), plain: map[string]bool{}}
+	err = list.Each(values.add)
+	return values, err
+}
+
+const askForLess = "ask only for the values of the dead letters"
+
+func openList(input io.Reader, column string) (*idlist.List, error) {
+	var content strings.Builder
+	size, err := io.Copy(&content, io.LimitReader(input, MaxListBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	if size > MaxListBytes {
+		return nil, fmt.Errorf("the list is larger than %d MiB: %s", MaxListBytes>>20, askForLess)
+	}
+
+	return idlist.Open(io.NewSectionReader(strings.NewReader(content.String()), 0, size), column)
+}
+
+func (v *Values) add(value string) error {
+	if v.exact[value] {
+		return nil
+	}
+
+	value = strings.Clone(value) // frees the rest of its row
+	v.all = append(v.all, value)
+	v.exact[value] = true
+	if plain := plainForm(value); plain != value {
+		v.plain[plain] = true
+	}
+	return nil
+}
+
+// All returns the different values, in the list's order. The caller must not change them.
+func (v *Values) All() []string { return v.all }
+
+// Has reports whether the whole value is in the list.
+func (v *Values) Has(value string) bool { return v.exact[value] }
+
+// HasSimilar reports whether the list has the value in a spelling that a database may regard as equal.
+func (v *Values) HasSimilar(value string) bool {
+	plain := plainForm(value)
+	return v.exact[plain] || v.plain[plain]
+}
+
+var (
+	wholeNumber = regexp.MustCompile(`^\+?0*(\d+)(?:[.,]0+)?$`)
+	uuid        = regexp.MustCompile(`^\{?[0-9a-f]{8}(?:-?[0-9a-f]{4}){3}-?[0-9a-f]{12}\}?$`)
+	uuidMarks   = strings.NewReplacer("-", "", "{", "", "}", "")
+)
+
+// plainForm removes what databases and spreadsheets change: the case, the zeros around a number, and a UUID's dashes.
+func plainForm(value string) string {
+	plain := fold(value)
+	if uuid.MatchString(plain) {
+		plain = uuidMarks.Replace(plain)
+	}
+	return wholeNumber.ReplaceAllString(plain, "$1")
+}
+
+// CanBeListed reports whether a value survives the way into a query and back through a list. For any other value, its
+// absence from the answer proves nothing.
+func CanBeListed(value string) bool {
+	isUnsafe := func(r rune) bool { return !unicode.IsPrint(r) || r == utf8.RuneError || r == '\\' || r == '"' }
+	losesItsEnds := strings.Trim(value, " ,;|") != value
+
+	return value != "" && len(value) <= maxValueBytes && !losesItsEnds && !strings.ContainsFunc(value, isUnsafe)
+}
+
+// SQLList returns values that CanBeListed as text for IN (...). Without any, that matches no row.
+func SQLList(values []string) string {
+	if len(values) == 0 {
+		return "NULL"
+	}
+
+	quoted := make([]string, len(values))
+	for i, value := range values {
+		quoted[i] = "'" + strings.ReplaceAll(value, "'", "''") + "'"
+	}
+	return strings.Join(quoted, ",")
+}
