@@ -10,7 +10,7 @@ import (
 	"github.com/itchyny/gojq"
 )
 
-// site is a field, a variable or a call in a program.
+// site is a field, a variable, a call or an operator in a program.
 type site struct {
 	offset  int
 	name    string
@@ -78,7 +78,9 @@ func (p *Program) compileTraced(t *trace) (*gojq.Code, error) {
 	if err != nil {
 		return nil, err
 	}
+	operators := operatorOffsets(p.setting, query)
 	t.addReports(query, offsetsOf(p.setting, query))
+	t.addOperatorReports(operators)
 
 	options, err := addGuards(query, markLiterals(query))
 	if err != nil {
@@ -94,6 +96,7 @@ func (p *Program) compileTraced(t *trace) (*gojq.Code, error) {
 		gojq.WithVariables(names),
 		gojq.WithFunction("_trace_enter", 1, 1, t.enter),
 		gojq.WithFunction("_trace_leave", 1, 1, t.leave),
+		gojq.WithFunction("_trace_reach", 1, 1, t.reach),
 		gojq.WithFunction("_trace_iterate", 0, 0, t.iterate),
 	})...)
 }
@@ -119,6 +122,25 @@ func (t *trace) addReports(query *gojq.Query, offsets map[*gojq.Term]int) {
 		entered := &gojq.Query{Left: report("_trace_enter", number), Op: gojq.OpPipe, Right: inner}
 		left := &gojq.Query{Left: entered, Op: gojq.OpPipe, Right: report("_trace_leave", number)}
 		*term = gojq.Term{Type: gojq.TermTypeQuery, Query: left}
+	}
+}
+
+// addOperatorReports puts _trace_reach(N) before the right side of each pipe, and after each operand of another operator.
+func (t *trace) addOperatorReports(offsets map[*gojq.Query]int) {
+	piped := func(left, right *gojq.Query) *gojq.Query {
+		return &gojq.Query{Left: left, Op: gojq.OpPipe, Right: right}
+	}
+
+	for operation, offset := range offsets {
+		number := len(t.sites)
+		t.sites = append(t.sites, site{offset: offset})
+
+		if operation.Op == gojq.OpPipe {
+			operation.Right = piped(report("_trace_reach", number), operation.Right)
+		} else {
+			operation.Left = piped(operation.Left, report("_trace_reach", number))
+			operation.Right = piped(operation.Right, report("_trace_reach", number))
+		}
 	}
 }
 
@@ -160,9 +182,15 @@ func (t *trace) enter(input any, args []any) any {
 	return input
 }
 
+func (t *trace) reach(value any, args []any) any {
+	t.last = t.siteOf(args)
+	return value
+}
+
 func (t *trace) leave(output any, args []any) any {
+	t.last = t.siteOf(args) // a call may have led to a definition on another line
 	if output == nil && !t.sawNull {
-		t.lastNull = t.siteOf(args).name
+		t.lastNull = t.last.name
 	}
 
 	t.sawNull = output == nil

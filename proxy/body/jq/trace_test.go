@@ -36,6 +36,23 @@ func TestAnErrorNamesItsPlaceAndField(t *testing.T) {
 	}
 }
 
+func TestAnErrorNamesTheLineThatFails(t *testing.T) {
+	const message = `{"a":1, "text":"x", "l":[1]}`
+
+	for setting, want := range map[string]string{
+		"jq:{a: .a, t: .text} | [.a\n + .t]":                          "line 2, column 2",
+		"jq:[.text\n / 100]":                                          "line 2, column 2",
+		"jq:{a: -.a, b: \"-\\(1e+2 - 1) (\", # a|b\n c: (1 - \"x\")}": "line 2, column 8",
+		"jq:.a as $a | .text | # the first\n .[0][]":                  "line 2, column 2",
+		"jq:def net: .a // 0;\n [\"\\(net)\" - 1]":                    "line 2, column 12",
+		"jq:def none: .typo;\n [\"\\(none)\"]":                        "line 2, column 6",
+		"jq:label $out | .a |= . % 2 | .l\n | {} - .":                 "line 2, column 7",
+	} {
+		_, err := parse(t, setting).Render(nil, []byte(message), sampleValue)
+		wantError(t, setting, err, "near "+want)
+	}
+}
+
 func TestAMessageThatFailsCompilesNoLargeProgramAgain(t *testing.T) {
 	var table strings.Builder
 	for code := range 1000 {
