@@ -808,7 +808,7 @@ components:
       type: object
       required: [why, letters, advice]
       properties:
-        why: {type: string, description: "unknown-outcome, conflict, conflict-sent, conflict-unknown, old or shared-id"}
+        why: {type: string, description: "unknown-outcome, conflict, conflict-sent, conflict-unknown, old, recent or shared-id"}
         letters: {type: integer}
         advice: {type: string}
         option: {type: string, description: "selects them expressly; missing if only their names do"}

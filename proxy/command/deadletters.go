@@ -25,8 +25,10 @@ const (
 
 	leftOutHelp = `Leaves out dead letters whose work may be done, unless you select them by name, or with the option in brackets:
 conflicts (--reason conflict); under FORWARD_ON_UNKNOWN=deadletter, unknown outcomes (--reason unknown-outcome, or --id);
-and under deadletter or lookup, those older than DEDUP_RETENTION or the store's last loss of records (--until with at least
-that age, or --id). With DEADLETTER_MODE=reject, dead letters lack these reasons, so conflicts and unknown outcomes are sent too.
+and under deadletter or lookup, those older than DEDUP_RETENTION or the store's records (--until with at least
+that age, or --id). It also leaves out unknown outcomes that are younger than FORWARD_TIMEOUT (any --until, or --id).
+If it cannot ask the store about a loss, it sends nothing without --since, --id or a name.
+With DEADLETTER_MODE=reject, dead letters lack these reasons, so conflicts and unknown outcomes are sent too.
 With ORDERING, it sends nothing if it would leave any out, and exits with 1.`
 
 	deadLettersExitCodes = `
@@ -76,12 +78,15 @@ type deadLetterCall struct {
 	queue         *deadletters.Queue
 	from          string // the option --from
 	selector      letter.Selector
-	selectorWords *[]string // the options that filled selector
+	selectorWords *[]string // the options that filled selector, except for list
+	list          listOptions
+	showsValues   bool // the action has a use for --by without a list
 
 	lastAlarm     string // why the broker blocked the latest progress, or ""
 	incompleteErr error  // set by readSelection if another reader holds dead letters
 
-	leftOut []letter.LeftOut // set by readSelection for a retry
+	forDone bool             // readSelection selects for done
+	scan    deadletters.Scan // set by readSelection
 }
 
 // deadLetterAction runs an action of dead-letters, once its queue is open.
@@ -127,14 +132,22 @@ func (c *deadLetterCall) open(command *invocation) error {
 // withSelector is like withQueue, but also declares the options that select dead letters. An argument after the queue
 // selects a dead letter by its name.
 func withSelector(flags *flag.FlagSet, run deadLetterAction) action {
-	call := new(deadLetterCall)
-	call.selectorWords = declareSelector(flags, &call.selector)
+	return new(deadLetterCall).withSelector(flags, run)
+}
 
-	return withQueue(flags, call, func(ctx context.Context, c *deadLetterCall) error {
+func (c *deadLetterCall) withSelector(flags *flag.FlagSet, run deadLetterAction) action {
+	c.selectorWords = declareSelector(flags, &c.selector)
+	c.list.declare(flags)
+
+	return withQueue(flags, c, func(ctx context.Context, c *deadLetterCall) error {
 		if len(c.args) > 1 {
 			if err := c.selector.Set("name", c.args[1]); err != nil {
 				return output.Usagef("NAME: %v. For a message ID use --id, and for a group --group", err)
 			}
+			*c.selectorWords = append(*c.selectorWords, "--name", c.args[1])
+		}
+		if err := c.readList(); err != nil {
+			return err
 		}
 
 		return run(ctx, c)
@@ -276,6 +289,7 @@ func (c *deadLetterCall) printNotices(scan deadletters.Scan) {
 	for _, leftOut := range scan.LeftOut {
 		c.printNote(leftOut.NoticeFor(output.OnCommandLine))
 	}
+	c.printListReport(scan.List)
 	if scan.RecordProblem != "" {
 		c.printNote(scan.RecordProblem)
 	}
@@ -294,25 +308,34 @@ func (c *deadLetterCall) printWhatToInspect(result deadletters.Result) {
 }
 
 // readSelection finds the selected dead letters, and sets c.incompleteErr if another reader holds some.
-// An empty result is an error if it is incomplete, or if the operator gave a condition that nothing matches.
+// An empty result is an error if it is incomplete, or if the operator gave a condition other than a list that nothing matches.
 func (c *deadLetterCall) readSelection(ctx context.Context) (deadletters.Selection, error) {
 	ctx, stop := c.untilSignal(ctx)
 	defer stop()
 
-	selected, scan, err := c.queue.Select(ctx, c.selector, c.printProgress)
+	read := c.queue.Select
+	if c.forDone {
+		read = c.queue.SelectDone
+	}
+
+	selected, scan, err := read(ctx, c.selector, c.printProgress)
 	c.incompleteErr = c.reportSkipped(scan)
-	c.leftOut = scan.LeftOut
+	c.scan = scan
 
 	switch {
 	case err != nil:
 		return selected, err
 	case selected.Count == 0 && c.incompleteErr != nil:
 		return selected, c.incompleteErr
-	case selected.Count == 0 && !c.selector.IsZero() && len(c.leftOut) == 0:
-		return selected, output.NotFoundError{Text: "no dead letter is selected. List them: " + c.commandFor("list")}
+	case selected.Count == 0 && !c.selector.IsZero() && len(scan.LeftOut) == 0 && c.selector.List == nil:
+		return selected, c.nothingSelected()
 	default:
 		return selected, nil
 	}
+}
+
+func (c *deadLetterCall) nothingSelected() error {
+	return output.NotFoundError{Text: "no dead letter is selected. List them: " + c.commandFor("list")}
 }
 
 // selectOne reads the selected dead letter in full. It fails unless exactly one is selected.
@@ -336,25 +359,24 @@ func (c *deadLetterCall) selectOneName(ctx context.Context) (name letter.Name, e
 			c.commandFor("list"))
 	}
 
-	names := c.selector.Names
-	if !isSingleName(c.selector) {
-		selected, err := c.readSelection(ctx)
-		if err != nil {
-			return name, err
-		}
-		names = selected.Names
+	if isSingleName(c.selector) {
+		return slices.Collect(maps.Keys(c.selector.Names))[0], nil
 	}
 
-	if c.incompleteErr != nil { // the other reader may hold the dead letter that the operator means
+	selected, err := c.readSelection(ctx)
+	switch {
+	case err != nil:
+		return name, err
+	case c.incompleteErr != nil: // the other reader may hold the dead letter that the operator means
 		return name, c.incompleteErr
-	}
-	if len(names) > 1 {
+	case selected.Count == 0:
+		return name, c.nothingSelected()
+	case selected.Count > 1 && len(selected.Names) > 1:
 		return name, output.Usagef("%d dead letters are selected: give the NAME of one. List them: %s",
-			len(names), c.commandFor("list", *c.selectorWords...))
+			selected.Count, c.commandFor("list", *c.selectorWords...))
+	default:
+		return selected.Members[0].Name, nil
 	}
-
-	onlyName := slices.Collect(maps.Keys(names))[0] // an empty selection was an error above
-	return onlyName, nil
 }
 
 func isSingleName(selector letter.Selector) bool {

@@ -25,10 +25,14 @@ type bulkAction struct {
 	resultLabel string // such as "retried"
 	question    string // a format for the count and the queue; "" if the action needs no confirmation
 	warning     string // printed before the question
+	marksDone   bool
 	deletes     bool
 	guard       guardFunc // may be nil
 	removes     bool      // it sends nothing
 	run         func(context.Context, *deadLetterCall, deadletters.Selection) (deadletters.Result, error)
+
+	// review, if not nil, prints what the operator should know about the selection, also with --yes.
+	review func(context.Context, *deadLetterCall, deadletters.Selection) error
 
 	all bool // the option --all
 	yes bool // the option --yes
@@ -37,15 +41,14 @@ type bulkAction struct {
 // declare declares the options that all bulk actions have, and returns the action that runs b.
 func (b *bulkAction) declare(flags *flag.FlagSet) action {
 	flags.BoolVar(&b.all, "all", false, "select all dead letters")
-	if b.question != "" {
-		flags.BoolVar(&b.yes, "yes", false, "do not ask")
-	}
+	flags.BoolVar(&b.yes, "yes", false, "do not ask")
 
 	return withSelector(flags, b.selectAndRun)
 }
 
 // selectAndRun applies the action to the selected dead letters, and prints the result even after an error.
 func (b *bulkAction) selectAndRun(ctx context.Context, c *deadLetterCall) error {
+	c.forDone = b.marksDone
 	if b.deletes {
 		c.queue = c.queue.ForDeletion()
 	}
@@ -66,7 +69,8 @@ func (b *bulkAction) selectAndRun(ctx context.Context, c *deadLetterCall) error 
 	defer stop()
 
 	result, err := b.run(ctx, c, selected)
-	result.LeftOut = c.leftOut
+	result.LeftOut = c.scan.LeftOut
+	result.List = c.scan.List
 
 	// The command also fails if the selection may have missed dead letters that the operator meant.
 	if err == nil {
@@ -76,18 +80,33 @@ func (b *bulkAction) selectAndRun(ctx context.Context, c *deadLetterCall) error 
 	if len(missing) > 0 && c.incompleteErr == nil {
 		result.NotFound += len(missing)
 		label := "not found: "
-		if len(c.leftOut) > 0 {
+		if len(result.LeftOut) > 0 {
 			label = "not found, or left out: "
 		}
 		err = errors.Join(err, output.NotFoundError{Text: label + strings.Join(missing, ", ")})
 	}
-	if err == nil && selected.Count == 0 && !b.all {
+	if err == nil && selected.Count == 0 && !b.all && len(result.LeftOut) > 0 {
 		err = output.RefusedError{Text: "all selected dead letters were left out"}
 	}
 
 	printErr := c.printResult(result, b.resultText(result))
 	c.printWhatToInspect(result)
+	c.printMissing(selected, result)
 	return errors.Join(err, printErr)
+}
+
+// printMissing leads to the outcome of each dead letter that has left the queue since it was selected.
+func (c *deadLetterCall) printMissing(selected deadletters.Selection, result deadletters.Result) {
+	missing := letter.Names{}
+	for _, name := range result.Missing {
+		missing[name] = true
+	}
+
+	for _, dead := range selected.Members {
+		if missing[dead.Name] && dead.ID != "" {
+			c.printNote("To see what became of " + dead.Name.String() + ": " + c.inspectCommandFor(dead.ID))
+		}
+	}
 }
 
 // missingFrom returns the IDs and names that selector asks for, but that no selected dead letter has.
@@ -121,14 +140,23 @@ func (b *bulkAction) selectAndConfirm(ctx context.Context, c *deadLetterCall) (d
 		err = selected.CheckOneEventPerID(output.OnCommandLine)
 	}
 
+	if err == nil && b.review != nil && selected.Count > 0 {
+		err = b.review(ctx, c, selected)
+	}
+
 	mustAsk := b.question != "" && !b.yes && selected.Count > 0
 	if err != nil || !mustAsk {
 		return selected, err
 	}
 
+	if b.marksDone {
+		for _, dead := range selected.Members {
+			c.printNote(dead.String())
+		}
+	}
+
 	c.printWarning(b.warning)
-	question := fmt.Sprintf(b.question, selected.Count, c.queue.Name())
-	return selected, c.confirmFrom(ctx, c.host.Stdin(), question)
+	return selected, c.confirm(ctx, fmt.Sprintf(b.question, selected.Count, c.queue.Name()))
 }
 
 // resultText formats the result of the action for a terminal.
@@ -195,8 +223,10 @@ func retryAction() Command {
 		Name:      "retry",
 		Arguments: "QUEUE [NAME]",
 		Short:     "put dead letters back into their queue",
-		Long:      "Works as redrive does, but needs a selection and sends only one of equal copies.\n\n" + leftOutHelp,
-		setup:     setupRetryAction,
+		Long: "Works as redrive does, but needs a selection and sends only one of equal copies.\n\n" + leftOutHelp + "\n\n" +
+			"A list in --ids or --except asks for unknown outcomes and old dead letters, and needs no store. --except leaves out, and names,\n" +
+			"each dead letter whose value is in the list or shared with another event, or that has none. With an empty list, it asks first.",
+		setup: setupRetryAction,
 	}
 }
 
@@ -208,7 +238,9 @@ func setupRetryAction(flags *flag.FlagSet) action {
 		guard:       (*deadletters.Queue).ForRetry,
 		run: func(ctx context.Context, c *deadLetterCall, selected deadletters.Selection) (deadletters.Result, error) {
 			c.printReturnWarning(ctx)
-			c.printWarning(selected.RetryWarning())
+			if !c.selector.Except { // otherwise the operator has checked
+				c.printWarning(selected.RetryWarning())
+			}
 
 			began := time.Now()
 			result, err := c.queue.Retry(ctx, selected.Names, rate(c.queue.DefaultRate()), c.printProgress)
@@ -218,7 +250,18 @@ func setupRetryAction(flags *flag.FlagSet) action {
 			return result, c.queue.AdviseRerun(c.selector, began, result, err)
 		},
 	}
+	retry.review = retry.confirmEmptyAnswer
 	return retry.declare(flags)
+}
+
+// confirmEmptyAnswer asks before an empty list in --except selects everything.
+func (b *bulkAction) confirmEmptyAnswer(ctx context.Context, c *deadLetterCall, selected deadletters.Selection) error {
+	if !c.selector.Except || c.scan.List.Values > 0 || b.yes {
+		return nil
+	}
+
+	c.printWarning(emptyAnswerWarning)
+	return c.confirm(ctx, fmt.Sprintf("Retry all %d dead letter(s) of %s?", selected.Count, c.queue.Name()))
 }
 
 func doneAction() Command {
@@ -227,26 +270,54 @@ func doneAction() Command {
 		Arguments: "QUEUE [NAME]",
 		Short:     "record that the service did the work, after an unknown outcome",
 		Long: "Records the success in the store, so that later duplicates are skipped, " +
-			"and then removes the dead letter. Asks first.",
+			"and then removes the dead letter.\nLists the dead letters and asks first. Writes a backup, and prints how to undo it.\n\n" +
+			"To settle many by one query, begin with list --by PLACE --values. With --by, it refuses several types or routing keys at once,\n" +
+			"and leaves out different events that have one value.",
 		setup: setupDoneAction,
 	}
 }
 
 func setupDoneAction(flags *flag.FlagSet) action {
-	force := flags.Bool("force", false, "also if the record of the unknown outcome was forgotten or lost")
+	force := flags.Bool("force", false, "also if the record of the unknown outcome was forgotten")
+	backup := declareBackup(flags, "done")
 
 	markDone := bulkAction{
 		resultLabel: "marked as done",
 		removes:     true,
+		marksDone:   true,
 		question:    "Has the service done the work of %d dead letter(s) of %s?",
 		run: func(ctx context.Context, c *deadLetterCall, selected deadletters.Selection) (deadletters.Result, error) {
+			mark := c.queue.MarkDone
 			if *force {
-				return c.queue.ForceDone(ctx, selected.Names, nil, c.printProgress)
+				mark = c.queue.ForceDone
 			}
-			return c.queue.MarkDone(ctx, selected.Names, nil, c.printProgress)
+
+			result, path, err := backup.run(c, selected, func(file deadletters.Backup) (deadletters.Result, error) {
+				return mark(ctx, selected.Names, file, c.printProgress)
+			})
+
+			result.Notes = append(result.Notes, c.howToUndo(result, path)...)
+			if err == nil || result.Refused > 0 {
+				result.Notes = append(result.Notes, c.stepAfterDone()...)
+			}
+			return result, err
 		},
 	}
 	return markDone.declare(flags)
+}
+
+// howToUndo returns the note that says how to undo done or discard, if there is one. path is the backup, or "".
+func (c *deadLetterCall) howToUndo(result deadletters.Result, path string) []string {
+	options := result.UndoOptions()
+
+	switch {
+	case path != "" && (result.Changed > 0 || options != nil):
+		return []string{"To undo: " + c.commandFor("import", append([]string{path}, options...)...)}
+	case options != nil:
+		return []string{"To undo, with an export from before: " + c.commandFor("import", append([]string{"-"}, options...)...) + " <backup.jsonl"}
+	default:
+		return nil
+	}
 }
 
 func discardAction() Command {
@@ -260,8 +331,7 @@ func discardAction() Command {
 }
 
 func setupDiscardAction(flags *flag.FlagSet) action {
-	backupPath := flags.String("backup", "", "write the backup to this new `FILE` (default QUEUE-discarded-TIME.jsonl)")
-	noBackup := flags.Bool("no-backup", false, "write no backup")
+	backup := declareBackup(flags, "discarded")
 
 	discard := bulkAction{
 		resultLabel: "discarded",
@@ -270,40 +340,17 @@ func setupDiscardAction(flags *flag.FlagSet) action {
 		warning:     "their work is discarded: these messages will not be processed",
 		question:    "Discard %d dead letter(s) of %s?",
 		run: func(ctx context.Context, c *deadLetterCall, selected deadletters.Selection) (deadletters.Result, error) {
-			if *noBackup && *backupPath != "" {
-				return deadletters.Result{}, output.Usagef("give either --backup or --no-backup")
-			}
-			if *noBackup || selected.Count == 0 {
-				return c.queue.Discard(ctx, selected.Names, nil /* no backup */, c.printProgress)
-			}
+			result, path, err := backup.run(c, selected, func(file deadletters.Backup) (deadletters.Result, error) {
+				return c.queue.Discard(ctx, selected.Names, file, c.printProgress)
+			})
 
-			return discardWithBackup(ctx, c, selected.Names, *backupPath)
+			result.Notes = append(result.Notes, c.howToUndo(result, path)...)
+			standsForDone := !c.queue.CanRecordSuccess() && slices.Contains(c.selector.Reasons, dedup.ReasonUnknownOutcome.String())
+			if err == nil && standsForDone {
+				result.Notes = append(result.Notes, c.stepAfterDone()...)
+			}
+			return result, err
 		},
 	}
 	return discard.declare(flags)
-}
-
-// discardWithBackup exports dead letters to a new file and then deletes them. If path is "", it chooses a file name.
-func discardWithBackup(
-	ctx context.Context, c *deadLetterCall, names letter.Names, path string,
-) (deadletters.Result, error) {
-	if path == "" {
-		path = c.queue.BackupName("discarded")
-	}
-
-	backup, err := deadletters.CreateFile(path)
-	if err != nil {
-		return deadletters.Result{}, fmt.Errorf(
-			"nothing was discarded: %w. Choose another place with --backup FILE, or give --no-backup. "+
-				"To keep a copy then, first run: %s >backup.jsonl", err, c.commandFor("export"))
-	}
-
-	result, err := c.queue.Discard(ctx, names, backup, c.printProgress)
-	if result.Changed > 0 {
-		result.Notes = append(result.Notes, "To undo: "+c.commandFor("import", path))
-	}
-
-	closeErr := backup.Close()
-	removeIfEmpty(path)
-	return result, errors.Join(err, closeErr)
 }

@@ -2,7 +2,6 @@ package command
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -21,7 +20,8 @@ const editHelp = "Opens the body in VISUAL, EDITOR or vi, unless --file or --kee
 	"it is refused, unless the search found nothing. " +
 	"A conflict, or a message without an ID, is sent under a new ID,\n" +
 	"in the place that DEDUP_ID_FROM names.\n" +
-	"Asks first if the work may be done already, and before the new ID overwrites a value.\n" +
+	"Asks first if the work may be done already, if another dead letter without an ID has the same body,\n" +
+	"and before the new ID overwrites a value.\n" +
 	"Saves the original dead letter in the current folder, if it can. import restores it."
 
 func editAction() Command {
@@ -36,24 +36,23 @@ func editAction() Command {
 
 // editOptions holds the options of the action edit.
 type editOptions struct {
-	file       string
-	keepBody   bool
-	each       bool
-	yes        bool
-	backupPath string
-	noBackup   bool
+	file     string
+	keepBody bool
+	each     bool
+	yes      bool
+	backup   backupOptions
 }
 
 func setupEditAction(flags *flag.FlagSet) action {
-	options := new(editOptions)
+	options := &editOptions{backup: backupOptions{event: "edited"}}
 	flags.StringVar(&options.file, "file", "", "take the new body from this `FILE`, - for standard input")
 	flags.BoolVar(&options.keepBody, "keep-body", false,
 		"change nothing but the ID of a conflict or a message without one")
 	flags.BoolVar(&options.each, "each", false, "with --keep-body: give a new ID to each selected dead letter")
 	flags.BoolVar(&options.yes, "yes", false, "do not ask")
-	flags.StringVar(&options.backupPath, "backup", "",
+	flags.StringVar(&options.backup.path, "backup", "",
 		"save the original in this new `FILE`, or send nothing (default QUEUE-edited-TIME.jsonl, if possible)")
-	flags.BoolVar(&options.noBackup, "no-backup", false, "do not save the original")
+	flags.BoolVar(&options.backup.none, "no-backup", false, "do not save the original")
 
 	return withSelector(flags, options.run)
 }
@@ -63,8 +62,8 @@ func (o *editOptions) run(ctx context.Context, c *deadLetterCall) error {
 	if o.keepBody && o.file != "" {
 		return output.Usagef("give either --file or --keep-body")
 	}
-	if o.noBackup && o.backupPath != "" {
-		return output.Usagef("give either --backup or --no-backup")
+	if err := o.backup.check(); err != nil {
+		return err
 	}
 
 	if o.each {
@@ -184,12 +183,12 @@ func (o *editOptions) send(ctx context.Context, c *deadLetterCall, detail deadle
 		return c.unchangedError(detail)
 	}
 
-	correction := deadletters.Correction{Confirmed: o.yes, BackupRequired: o.backupPath != ""}
+	correction := deadletters.Correction{Confirmed: o.yes, BackupRequired: o.backup.path != ""}
 	if !unchanged { // otherwise only the ID changes
 		correction.Body = body
 	}
-	if !o.noBackup {
-		correction.BackupPath = cmp.Or(o.backupPath, c.queue.BackupName("edited"))
+	if !o.backup.none {
+		correction.BackupPath = o.backup.pathFor(c)
 	}
 
 	err := sendCorrection(ctx, c, detail.Name, correction)
@@ -209,7 +208,7 @@ func (o *editOptions) send(ctx context.Context, c *deadLetterCall, detail deadle
 	if unconfirmed.KeepsID {
 		question = "Send the correction?"
 	}
-	if err := c.confirmFrom(ctx, c.host.Stdin(), question); err != nil {
+	if err := c.confirm(ctx, question); err != nil {
 		return err
 	}
 

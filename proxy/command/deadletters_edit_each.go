@@ -1,10 +1,7 @@
 package command
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 
 	"rabbitonce/proxy/deadletters"
 	"rabbitonce/proxy/output"
@@ -22,6 +19,7 @@ func (o *editOptions) runForEach(ctx context.Context, c *deadLetterCall) error {
 		warning:     c.queue.NewIDsWarning(),
 		question:    "Process %d dead letter(s) of %s as new events, under new IDs?",
 		yes:         o.yes,
+		review:      printSameBodies,
 		run:         o.sendUnderNewIDs,
 	}
 	return edit.selectAndRun(ctx, c)
@@ -31,23 +29,23 @@ func (o *editOptions) sendUnderNewIDs(
 	ctx context.Context, c *deadLetterCall, selected deadletters.Selection,
 ) (deadletters.Result, error) {
 	c.printReturnWarning(ctx)
-	if o.noBackup || selected.Count == 0 {
-		return c.queue.SendUnderNewIDs(ctx, selected.Names, nil /* no backup */, c.printProgress)
-	}
+	result, path, err := o.backup.run(c, selected, func(file deadletters.Backup) (deadletters.Result, error) {
+		return c.queue.SendUnderNewIDs(ctx, selected.Names, file, c.printProgress)
+	})
 
-	path := cmp.Or(o.backupPath, c.queue.BackupName("edited"))
-	backup, err := deadletters.CreateFile(path)
-	if err != nil {
-		return deadletters.Result{}, fmt.Errorf(
-			"nothing was sent: %w. Choose another place with --backup FILE, or give --no-backup", err)
-	}
-
-	result, err := c.queue.SendUnderNewIDs(ctx, selected.Names, backup, c.printProgress)
-	if result.Changed > 0 {
+	if result.Changed > 0 && path != "" {
 		result.Notes = append(result.Notes, "The originals are saved in "+path)
 	}
+	return result, err
+}
 
-	closeErr := backup.Close()
-	removeIfEmpty(path)
-	return result, errors.Join(err, closeErr)
+func printSameBodies(ctx context.Context, c *deadLetterCall, selected deadletters.Selection) error {
+	ctx, stop := c.untilSignal(ctx)
+	defer stop()
+
+	warnings, err := c.queue.SameBodyWarnings(ctx, selected, c.printProgress)
+	for _, warning := range warnings {
+		c.printWarning(warning)
+	}
+	return err
 }

@@ -77,14 +77,25 @@ func importAction() Command {
 		Short:     "add the dead letters of an export or a backup",
 		Long: "They go to the dead-letter queue, not to the service. Those that are there already are skipped. " +
 			"FILE - is standard input.",
-		setup: func(flags *flag.FlagSet) action {
-			return withQueue(flags, new(deadLetterCall), runImport)
-		},
+		setup: setupImportAction,
 	}
 }
 
+func setupImportAction(flags *flag.FlagSet) action {
+	var undo deadletters.Period
+	flags.Func("undo-done", "first forget the successes that done has recorded for them in this `period`, as it has printed",
+		func(text string) (err error) {
+			undo, err = deadletters.ParsePeriod(text)
+			return err
+		})
+
+	return withQueue(flags, new(deadLetterCall), func(ctx context.Context, c *deadLetterCall) error {
+		return runImport(ctx, c, undo)
+	})
+}
+
 // runImport imports the file that the second argument names, and prints the counts even after an error.
-func runImport(ctx context.Context, c *deadLetterCall) error {
+func runImport(ctx context.Context, c *deadLetterCall, undo deadletters.Period) error {
 	input, err := c.openInput(c.args[1])
 	if err != nil {
 		return err
@@ -94,11 +105,26 @@ func runImport(ctx context.Context, c *deadLetterCall) error {
 	ctx, stop := c.untilSignal(ctx)
 	defer stop()
 
-	result, err := c.queue.Import(ctx, input, c.printProgress)
+	var result deadletters.Imported
+	var text string
+	if undo.IsZero() {
+		result, err = c.queue.Import(ctx, input, c.printProgress)
+	} else {
+		result, err = undoDone(ctx, c, input, undo)
+		text = fmt.Sprintf("successes forgotten: %d\n", result.Forgotten)
+	}
 
-	text := fmt.Sprintf("imported: %d\nalready there: %d\n", result.Imported, result.Present)
+	text += fmt.Sprintf("imported: %d\nalready there: %d\n", result.Imported, result.Present)
 	printErr := c.printResult(result, text)
 	return errors.Join(err, printErr)
+}
+
+func undoDone(ctx context.Context, c *deadLetterCall, input io.Reader, recorded deadletters.Period) (deadletters.Imported, error) {
+	backup, err := rereadable(input)
+	if err != nil {
+		return deadletters.Imported{}, output.Usagef("%v", err)
+	}
+	return c.queue.UndoDone(ctx, backup, recorded, c.printProgress)
 }
 
 // openInput opens a file, or standard input for the path "-". A failure is a UsageError.

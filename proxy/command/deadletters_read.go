@@ -110,25 +110,48 @@ func listAction() Command {
 		Name:      "list",
 		Arguments: "QUEUE",
 		Short:     "list or search the dead letters, oldest first",
-		Long: "Each has a name, which other actions take. Equal copies are listed once, with their number. " +
-			"Changes nothing.",
-		setup: func(flags *flag.FlagSet) action {
-			limit := flags.Int("limit", 100, "list the oldest `N`, 0 for all")
-
-			return withSelector(flags, func(ctx context.Context, c *deadLetterCall) error {
-				return printList(ctx, c, *limit)
-			})
-		},
+		Long: "Each has a name, which other actions take. Equal copies are listed once, with their number. Changes nothing.\n\n" +
+			"With --by, it shows a value of each, such as its order number. --values and --sql print only the values, for a query\n" +
+			"that settles many unknown outcomes, and the next step. They leave out dead letters younger than FORWARD_TIMEOUT.",
+		setup: setupListAction,
 	}
 }
 
+func setupListAction(flags *flag.FlagSet) action {
+	limit := flags.Int("limit", 100, "list the oldest `N`, 0 for all")
+	withBodies := flags.Bool("bodies", false, "with --json: include the bodies, as show prints them")
+	onlyValues := flags.Bool("values", false, "print only the IDs, or the values at --by, one a line; has no limit")
+	asSQL := flags.Bool("sql", false, "like --values, but quoted and comma-separated, for IN (...)")
+
+	call := &deadLetterCall{showsValues: true}
+	return call.withSelector(flags, func(ctx context.Context, c *deadLetterCall) error {
+		printsValues := *onlyValues || *asSQL
+
+		switch {
+		case *withBodies && !c.json:
+			return output.Usagef("--bodies needs --json")
+		case printsValues && c.json:
+			return output.Usagef("give either --values or --json, which has the values with --by")
+		case printsValues:
+			return printValues(ctx, c, *asSQL)
+		default:
+			return printList(ctx, c, *limit, *withBodies)
+		}
+	})
+}
+
 // printList prints up to limit selected dead letters, oldest first. The limit 0 prints all.
-func printList(ctx context.Context, c *deadLetterCall, limit int) error {
+func printList(ctx context.Context, c *deadLetterCall, limit int, withBodies bool) error {
 	ctx, stop := c.untilSignal(ctx)
 	defer stop()
 
+	list := c.queue.List
+	if withBodies {
+		list = c.queue.ListWithBodies
+	}
+
 	const offset = 0
-	listing, err := c.queue.List(ctx, c.selector, offset, limit, c.printProgress)
+	listing, err := list(ctx, c.selector, offset, limit, c.printProgress)
 	if err != nil {
 		return err
 	}
@@ -150,7 +173,7 @@ func (c *deadLetterCall) printListTable(listing deadletters.Listing) error {
 		return nil
 	}
 
-	rows := []string{"NAME\tDEAD AT\tREASON\tSTATUS\tID\tEVENT\tBODY\tCAUSE"}
+	rows := []string{"NAME\tDEAD AT\tREASON\tSTATUS\tID\tVALUE\tEVENT\tBODY\tCAUSE"}
 	for _, dead := range listing.DeadLetters {
 		id := output.DisplayID(output.ListedID(dead.ID))
 		if dead.Succeeded {
@@ -166,20 +189,31 @@ func (c *deadLetterCall) printListTable(listing deadletters.Listing) error {
 			dead.Reason,
 			numberOrNone(dead.Status),
 			id,
+			dead.Value,
 			dead.Event().String(),
 			dead.BodyStart,
 			dead.Cause,
 		))
 	}
+	rows = withoutEmptyColumn(rows, "VALUE")
 	rows = withoutEmptyColumn(rows, "EVENT")
 	err := c.printTable(withoutEmptyColumn(rows, "BODY"))
 
-	if more := listing.Rows - len(listing.DeadLetters); more > 0 {
+	more := listing.Rows - len(listing.DeadLetters)
+	if more > 0 {
 		c.printf("and %d more: --limit 0 lists all\n", more)
 	}
 	c.printf("\nShow one: %s\n", c.commandFor("show", listing.DeadLetters[0].Name.String()))
 	c.printSucceeded(listing.Succeeded)
-	c.printHowToDecide(listing.Undecided)
+
+	if listing.Question == nil || more > 0 { // the steps need all values
+		c.printHowToDecide(listing.Undecided)
+		return err
+	}
+
+	for _, line := range c.stepsAfterList(listing.Question, listing.Scan) {
+		c.printf("%s\n", output.Escape(line))
+	}
 
 	return err
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 
 	"rabbitonce/dedup"
@@ -8,8 +9,8 @@ import (
 	"rabbitonce/proxy/status/failure"
 )
 
-// This file tells the operator how to decide about a dead letter whose work may be done. Each command that it suggests
-// selects one dead letter, because a retry of several would repeat the work of some.
+// This file tells the operator how to decide about a dead letter whose work may be done. Each change that it suggests
+// selects one dead letter, because a retry of several would repeat the work of some. deadletters_steps.go settles many.
 
 // printHowToDecide follows a list or its groups, of which count dead letters have the reason unknown-outcome.
 func (c *deadLetterCall) printHowToDecide(count int) {
@@ -19,6 +20,12 @@ func (c *deadLetterCall) printHowToDecide(count int) {
 
 	c.printf("\n%d dead letter(s) have an unknown outcome. Decide about each, by the NAME that the list shows:\n", count)
 	c.printf("%s", c.howToDecide("NAME"))
+
+	if count > 1 {
+		place := cmp.Or(c.list.by, "PLACE")
+		c.printf("\nOr decide about all by one query. --by names a value that the service saves, such as json:/orderId: %s\n",
+			c.commandFor("list", append(c.unknownOutcomesWithout(), "--by", place, "--values")...))
+	}
 }
 
 // howToDecide returns the lines that say what to do with the dead letter of this name.

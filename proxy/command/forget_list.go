@@ -43,7 +43,7 @@ func rereadable(input io.Reader) (*io.SectionReader, error) {
 		return nil, err
 	}
 	if len(content) > maxPipedList {
-		return nil, fmt.Errorf("standard input and pipes are limited to %d MiB: name a file, or split the list", maxPipedList>>20)
+		return nil, fmt.Errorf("standard input and pipes are limited to %d MiB: name a file, or split the input", maxPipedList>>20)
 	}
 	return io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content))), nil
 }

@@ -192,12 +192,6 @@ func (f *forgetMany) confirm(ctx context.Context, c *invocation, selection repla
 		return nil
 	}
 
-	keyboard, err := c.host.OpenTerminal()
-	if err != nil {
-		return fmt.Errorf("nothing was changed, because the terminal cannot be read: %w. Add --yes", err)
-	}
-	defer func() { _ = keyboard.Close() }()
-
 	counted, err := selection.Count(ctx, forgetProgressPrinter(c))
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
@@ -208,7 +202,7 @@ func (f *forgetMany) confirm(ctx context.Context, c *invocation, selection repla
 
 	c.printNote("warning: if these messages arrive again, they are processed a SECOND TIME")
 	question := fmt.Sprintf("Forget %s of %s that succeeded %v?", output.Plural(counted.Selected, "message"), c.args[0], selection.Range)
-	return c.confirmFrom(ctx, keyboard, question)
+	return c.confirmOnTerminal(ctx, question)
 }
 
 // apply counts or deletes the selection, and prints the result even after an error.

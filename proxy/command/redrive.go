@@ -12,7 +12,7 @@ import (
 const redriveHelp = `Publishes each dead letter of QUEUE to QUEUE, oldest first, and acknowledges it once the broker has confirmed the copy.
 Attempts and RETRY_MAX_AGE start again. Dead letters that are not selected, or belong to other queues, stay.
 
-Needs the environment of the rabbitonce process, but neither the process nor the store. It is safe to interrupt, even with kill -9:
+Needs the environment of the rabbitonce process, but not the process. It is safe to interrupt, even with kill -9:
 at worst a message is in both queues, and the duplicate is detected. With --json, prints one object per line; the last is the summary.
 
 ` + leftOutHelp + `
@@ -73,8 +73,8 @@ func (c *deadLetterCall) redrive(ctx context.Context, prepared *redrive.Redrive,
 	output := &redrive.Output{Out: c, JSON: c.json, Warn: c.printWarning, Progress: c.printProgress}
 	runErr := prepared.Run(ctx, output)
 
-	printErr := output.Summary(&prepared.Report, envFile)
 	c.printNotices(prepared.Result.Scan)
+	printErr := output.Summary(&prepared.Report, envFile)
 	c.printWhatToInspect(prepared.Result)
 	return errors.Join(runErr, printErr)
 }

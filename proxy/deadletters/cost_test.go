@@ -3,6 +3,7 @@
 package deadletters_test
 
 import (
+	"fmt"
 	"io"
 	"runtime"
 	"strings"
@@ -123,4 +124,56 @@ func (m *costMeter) restart() cost {
 
 	*m = *next
 	return measured
+}
+
+func TestALongListCostsInProportion(t *testing.T) {
+	const allowedGrowth = 3 // for twice as many of both; their product would grow by 4
+
+	few, many := costOfSettling(t, 5000, 50_000), costOfSettling(t, 10_000, 100_000)
+	t.Logf("from %+v to %+v", few, many)
+	if many.duration > allowedGrowth*few.duration || many.allocated > allowedGrowth*few.allocated {
+		t.Error("the cost grows too fast")
+	}
+}
+
+// costOfSettling measures the three steps, for a list that has every second dead letter.
+func costOfSettling(t *testing.T, deadLetters, values int) (total cost) {
+	world.RunSerially(t, deadAtUnknown, func(t *testing.T, w *world.World) {
+		fill(w, "classic", deadLetters, "unknown-outcome")
+		o := newOperator(t, w, "operator")
+		ctx := t.Context()
+
+		var answer strings.Builder
+		for i := range values {
+			fmt.Fprintf(&answer, "a-%d\n", 2*i)
+		}
+
+		by, err := letter.ParsePlace("message-id")
+		must.Succeed(t, err)
+
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		began := time.Now()
+
+		selector := letter.Selector{By: by, Until: began.Add(24 * time.Hour)}
+		_, _, err = o.Ask(ctx, selector, nil)
+		must.Succeed(t, err)
+
+		selector.List, err = letter.ReadValues(strings.NewReader(answer.String()), "", by)
+		must.Succeed(t, err)
+		saved, scan, err := o.SelectDone(ctx, selector, nil)
+		must.Succeed(t, err)
+		done, err := o.MarkDone(ctx, saved.Names, new(memoryBackup), nil)
+		must.Succeed(t, err)
+
+		selector.Except = true
+		rest, _, err := o.Select(ctx, selector, nil)
+		must.Succeed(t, err)
+
+		runtime.ReadMemStats(&after)
+		total = cost{duration: time.Since(began), allocated: after.TotalAlloc - before.TotalAlloc}
+		w.Want("done, the rest and unmatched", []int{done.Changed, rest.Count, scan.List.Unmatched},
+			[]int{deadLetters / 2, deadLetters / 2, values - deadLetters/2})
+	})
+	return total
 }

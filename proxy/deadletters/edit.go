@@ -59,49 +59,70 @@ type Edited struct {
 // the broker's confirm. If the edit is repeated with the same body, the second message is a duplicate.
 //
 // It returns a UsageError if the new body is spoiled or changes the ID, and a RefusedError or an UnconfirmedError
-// as the EditRule predicts.
+// as the EditRule predicts. It also needs a confirmation if a dead letter without an ID has the body of another.
 func (q *Queue) Edit(ctx context.Context, name letter.Name, correction Correction, onProgress ProgressFunc) (Edited, error) {
 	records := q.openRecords()
 	defer records.close()
 
-	run := editRun{queue: q, records: records, correction: correction}
-	duplicates := newDuplicateFinder()
-	edit := action{
-		name:      "edit",
-		publishes: true,
-		onOther:   duplicates.add,
-		decide: func(dead republish.DeadLetter) (reader.Step, error) {
-			return run.decide(ctx, dead)
-		},
+	run := &editRun{queue: q, records: records, correction: correction}
+	edited, err := run.pass(ctx, name, onProgress)
+	if run.postponed == nil || err != nil {
+		return edited, err
 	}
 
-	result, err := q.runAction(ctx, letter.Names{name: true}, edit, onProgress)
-	result.Notes = append(result.Notes, run.notes...)
-	if run.replaced != nil {
-		if warning := duplicates.warning(*run.replaced); warning != "" {
-			result.Notes = append(result.Notes, warning)
-		}
+	// Only the whole queue shows whether another dead letter has the same body.
+	if warning := run.duplicates.warning(*run.postponed); warning != "" {
+		return edited, UnconfirmedError{Risks: append(run.postponedRisks, warning)}
 	}
 
-	edited := Edited{
-		ID:     run.sentID,
-		Backup: run.savedIn,
-		Result: result,
-	}
-	return edited, errors.Join(run.inputErr, err)
+	run = &editRun{queue: q, records: records, correction: correction, bodyIsUnique: true}
+	return run.pass(ctx, name, onProgress)
 }
 
-// editRun is the state of one call of Edit, which may find several copies of its dead letter.
+// editRun is the state of one pass of Edit, which may find several copies of its dead letter.
 type editRun struct {
 	queue      *Queue
 	records    recordStore
 	correction Correction
+
+	duplicates     *duplicateFinder
+	bodyIsUnique   bool                  // by an earlier pass
+	postponed      *republish.DeadLetter // it has no ID, and stays until its body is known to be unique
+	postponedRisks []string
 
 	replaced *republish.DeadLetter // nil until the corrected message is sent
 	sentID   string
 	savedIn  string
 	notes    []string
 	inputErr error // what the operator must correct or confirm before trying again
+}
+
+// pass reads the queue once, and edits the dead letter with this name.
+func (r *editRun) pass(ctx context.Context, name letter.Name, onProgress ProgressFunc) (Edited, error) {
+	r.duplicates = newDuplicateFinder()
+	edit := action{
+		name:      "edit",
+		publishes: true,
+		onOther:   r.duplicates.add,
+		decide: func(dead republish.DeadLetter) (reader.Step, error) {
+			return r.decide(ctx, dead)
+		},
+	}
+
+	result, err := r.queue.runAction(ctx, letter.Names{name: true}, edit, onProgress)
+	result.Notes = append(result.Notes, r.notes...)
+	if r.replaced != nil {
+		if warning := r.duplicates.warning(*r.replaced); warning != "" {
+			result.Notes = append(result.Notes, output.Capitalize(warning))
+		}
+	}
+
+	edited := Edited{
+		ID:     r.sentID,
+		Backup: r.savedIn,
+		Result: result,
+	}
+	return edited, errors.Join(r.inputErr, err)
 }
 
 // decide replaces the first dead letter by the corrected message, and removes its copies. A problem with the operator's
@@ -125,6 +146,11 @@ func (r *editRun) decide(ctx context.Context, dead republish.DeadLetter) (reader
 		}
 	}
 
+	if dead.ID == "" && !r.correction.Confirmed && !r.bodyIsUnique {
+		r.postponed = &dead
+		r.postponedRisks = corrected.risks
+		return reader.Keep(), nil
+	}
 	if len(corrected.risks) > 0 && !r.correction.Confirmed {
 		r.inputErr = UnconfirmedError{Risks: corrected.risks, KeepsID: wasSearchedInVain(dead, stored)}
 		return reader.Keep(), nil

@@ -23,7 +23,7 @@ type Question struct {
 
 	UnknownOutcomes int            `json:"-"` // of Members
 	Places          []letter.Field `json:"-"` // the choices for Selector.By, with the values of the first dead letter
-	Refusal         error          `json:"-"` // a SeveralEventsError if no single answer can settle them, or nil
+	Refusal         error          `json:"-"` // a SeveralEventsError if no single answer can settle the unknown outcomes, or nil
 }
 
 // Ask reads the values of the selected dead letters, and changes nothing.
@@ -80,7 +80,8 @@ func (c *questionCollector) add(dead republish.DeadLetter) {
 
 	value := c.queue.valueOf(dead, c.by)
 	c.result.Members = append(c.result.Members, memberOf(dead, value))
-	if letter.HasReason(dead, dedup.ReasonUnknownOutcome) {
+	isUnknown := letter.HasReason(dead, dedup.ReasonUnknownOutcome)
+	if isUnknown {
 		c.result.UnknownOutcomes++
 	}
 	if !letter.CanBeListed(value) {
@@ -88,7 +89,9 @@ func (c *questionCollector) add(dead republish.DeadLetter) {
 		return
 	}
 
-	c.events.add(dead)
+	if isUnknown {
+		c.events.add(dead)
+	}
 	if !c.values[value] {
 		c.values[value] = true
 		c.result.Values = append(c.result.Values, value)

@@ -18,7 +18,8 @@ const ConditionDeadLetters = "dead-letters"
 const DeadLetterRemedy remedy.Text = "`rabbitonce console` shows them by cause in a browser, where you can retry, " +
 	"correct or discard them. " +
 	"In a terminal, `rabbitonce dead-letters QUEUE` does that. " +
-	"If the reason is unknown-outcome, first check whether the service did the work."
+	"If the reason is unknown-outcome, first check whether the service did the work. For many, one query does that: " +
+	"begin with `rabbitonce dead-letters list QUEUE --reason unknown-outcome --by PLACE --values`, with a PLACE such as json:/orderId."
 
 const rejectModeEffect = "The broker sent them to the queue's dead-letter exchange (DEADLETTER_MODE=reject). " +
 	"If it could not route them to a queue, it has dropped them."

@@ -28,6 +28,8 @@ type Host struct {
 	ControlGroup fs.FS
 	// Columns, unless 0, makes the output a terminal of this width.
 	Columns int
+	// NewFolder, if not nil, returns a folder for backups, in place of the current one.
+	NewFolder func() string
 	// NoPackagedSettings hides the settings file that the system packages install.
 	NoPackagedSettings bool
 }
@@ -48,6 +50,14 @@ func (h Host) Parse(environ []string) (*config.Config, []string) {
 		h.Adjust(cfg)
 	}
 	return cfg, problems
+}
+
+// BackupFolder returns where backups go by default. "" is the current folder.
+func (h Host) BackupFolder() string {
+	if h.NewFolder != nil {
+		return h.NewFolder()
+	}
+	return ""
 }
 
 // Stdin returns standard input.

@@ -94,7 +94,11 @@ func (g Guard) isRecent(dead republish.DeadLetter) bool {
 
 // IsOld reports whether a dead letter may be older than the records in the store.
 func (g Guard) IsOld(dead republish.DeadLetter) bool {
-	return g.MaxAge > 0 && (dead.DeadAt.IsZero() || dead.DeadAt.Before(g.oldUntil()))
+	deadBy := dead.DeadAt
+	if dead.ByBroker {
+		deadBy = deadBy.Add(time.Second) // the broker rounds down to seconds
+	}
+	return g.MaxAge > 0 && (dead.DeadAt.IsZero() || deadBy.Before(g.oldUntil()))
 }
 
 // oldUntil returns the time before which the record of a success may be gone.

@@ -3,6 +3,7 @@ package letter
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -46,10 +47,9 @@ func ParsePlace(text string) (Place, error) {
 	}
 
 	if strings.Contains(text, ":") {
-		return Place{}, fmt.Errorf("%s", problems[0])
+		return Place{}, errors.New(problems[0])
 	}
-	return Place{}, fmt.Errorf("%q is no place: use json:/%s for a field of the body, header:NAME, correlation-id, mark or id",
-		text, strings.TrimLeft(text, "/."))
+	return Place{}, fmt.Errorf("%q is no place: use json:/NAME for a field of the body, header:NAME, correlation-id, mark or id", text)
 }
 
 // IsID reports whether the place is the message's ID.

@@ -114,8 +114,9 @@ func plainForm(value string) string {
 func CanBeListed(value string) bool {
 	isUnsafe := func(r rune) bool { return !unicode.IsPrint(r) || r == utf8.RuneError || r == '\\' || r == '"' }
 	losesItsEnds := strings.Trim(value, " ,;|") != value
+	mayBeALine := strings.Trim(value, "-+|: ") == "" // of a drawn table
 
-	return value != "" && len(value) <= maxValueBytes && !losesItsEnds && !strings.ContainsFunc(value, isUnsafe)
+	return !mayBeALine && len(value) <= maxValueBytes && !losesItsEnds && !strings.ContainsFunc(value, isUnsafe)
 }
 
 // SQLList returns values that CanBeListed as text for IN (...). Without any, that matches no row.

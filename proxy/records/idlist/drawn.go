@@ -15,7 +15,7 @@ import (
 // and a count may follow the rows. mysql and sqlite3 also draw a frame. A quote is text.
 
 var (
-	rule         = regexp.MustCompile(`^[+|├┌└ :]*[-─═]{3}[-─═+|┼┬┴├┤┌┐└┘ :]*$`)
+	rule         = regexp.MustCompile(`^[-+|├┌└ :]*[-─═]{3}[-─═+|┼┬┴├┤┌┐└┘ :]*$`)
 	blankBetween = regexp.MustCompile(`- +-`)
 	rowCount     = regexp.MustCompile(`^(\(\d+ [^()]+\)|\d+ rows? (in set|selected).*|Time: .* ms.*)$`)
 	recordTitle  = regexp.MustCompile(`^(-\[ RECORD 1 \]|\*+ 1\. row \*+)`)

@@ -45,6 +45,14 @@ func TestListsAsTheyAreSaved(t *testing.T) {
 		"many empty lines":    {content: "007" + strings.Repeat("\n", maxRowSize+10_000) + "ä b"},
 		"column by heading":   {content: "message_id,order\n1,007\n2,ä b\n", column: "Order"},
 		"column by number":    {content: "1,5;007\n2,5;ä b\n", column: "2"},
+		"psql":                {content: " number \n--------\n 007\n ä b\n(2 rows)\n\n"},
+		"psql, two columns":   {content: "SET\n n | number \n---+--------\n   | 007\n 2 | ä b\n(2 Zeilen)\n", column: "number"},
+		"psql, not aligned":   {content: "1|007\n2|ä b\n", column: "2"},
+		"psql, with headings": {content: "n|number\n1|007\n2|ä b\n(2 rows)\n", column: "number"},
+		"mysql":               {content: "+-----+\r\n| no  |\r\n+-----+\r\n| 007 |\r\n| ä b |\r\n+-----+\r\n2 rows in set (0.00 sec)\r\n"},
+		"mysql, a prompt":     {content: "mysql> q;\n+---+---+\n| n | message_id |\n+---+---+\n| 1 | 007 |\n| 2 | ä b |\n+---+---+\n"},
+		"sqlite3":             {content: "┌───┬─────┐\n│ n │ no  │\n├───┼─────┤\n│ 1 │ 007 │\n│ 2 │ ä b │\n└───┴─────┘\n", column: "2"},
+		"sqlcmd":              {content: "number\n------\n007   \nä b   \n\n(2 rows affected)\n"},
 		"semicolon in a cell": {content: "a;b,007\nc,ä b\n", column: "2"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -74,11 +82,43 @@ func TestDoubtfulListsAreRefused(t *testing.T) {
 		{strings.Repeat("order-1\t", 200_000), "", "longer than 1 MiB"},
 		{"message_id\tnote\n\"1\"\t27\" black\n", "", "line 2: some cells are quoted"},
 		{"message_id\tnote\n1\t\"see\norder-7\n\"\n2\t27\"\n", "", "line 3: some cells are quoted"},
+		{" number \n--------\n(0 rows)\n", "", "no IDs"},
+		{"1,\n2,\n", "2", "the column has no IDs"},
+		{" id | number \n----+--------\n  1 | K-1\n", "", `the columns are ["id" "number"]`},
+		{" id | number \n----+--------\n  1 | K|1\n", "number", "line 3: it has 3 cells"},
+		{"id  number\n--  ------\n1   K-1\n", "", "only blanks separate the columns"},
+		{"-[ RECORD 1 ]\nnumber | K-1\n", "", "printed as a record"},
 		{"PK\x03\x04\x14\x00", "", "workbook"},
 	} {
 		_, err := read(c.content, c.column)
 		must.Contain(t, fmt.Sprint(err), c.want)
 	}
+}
+
+func TestALineOfDashesHidesNoID(t *testing.T) {
+	ids, err := read("K-1\nK-2\n-----\nK-3\n", "")
+	must.Succeed(t, err)
+	must.Equal(t, "the IDs", []string{"K-1", "K-2", "-----", "K-3"}, ids)
+}
+
+func TestEveryDrawnTableIsReadBack(t *testing.T) {
+	testseed.Check(t, func(t *rapid.T) {
+		want := rapid.SliceOfN(rapid.StringMatching(`[a0ä"(][a ,;"|+-]{0,4}[a0")]`), 1, 30).Draw(t, "IDs")
+
+		psql := " number \n--------\n"
+		mysql := "+--------+\n| number |\n+--------+\n"
+		for _, id := range want {
+			psql += " " + id + "\n"
+			mysql += fmt.Sprintf("| %-6s |\n", id)
+		}
+
+		for _, content := range []string{psql + "(3 rows)\n", mysql + "+--------+\n"} {
+			got, err := read(content, "")
+			if err != nil || strings.Join(got, "\n") != strings.Join(want, "\n") {
+				t.Fatalf("%q gave %q, %v", content, got, err)
+			}
+		}
+	})
 }
 
 func TestQuotesThatMayHideRowsAreReported(t *testing.T) {

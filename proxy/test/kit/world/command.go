@@ -96,6 +96,7 @@ func (w *World) StartCommand(call Call) *RunningCommand {
 		Input:              cmp.Or[io.Reader](call.Stdin, strings.NewReader("")),
 		Notify:             c.notify,
 		Columns:            call.Columns,
+		NewFolder:          w.t.TempDir,
 		NoPackagedSettings: true,
 	}
 	environ := w.environ([]string{SharedStore}, call.Environ)

@@ -4,6 +4,7 @@ package store
 
 import (
 	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -81,4 +82,47 @@ func TestABulkRetryLeavesOutWhatPrecedesALoss(t *testing.T) {
 	until := fixture.Submatch(t, output, `select them with --until (\S+)`)
 	d.WantCommand(settings, 0, "", "dead-letters", "retry", d.Queue, "--until", until)
 	d.Answered("before")
+}
+
+// Catches: a bulk retry that repeats the work of a resend, after a loss that no replica saw or while the store is down;
+// and a dead letter from before the loss that cannot be marked as done.
+func TestCommandsAllowForALossThatNoReplicaNoticed(t *testing.T) {
+	t.Parallel()
+	redis := fixture.New(t).StartRedis(testkit.RedisOptions{Volatile: true})
+	d := fixture.NewDeploymentOn(t, fixture.Shared.Broker, redis, func(r testkit.Received) testkit.Action {
+		if r.Key == "resent" && r.Number == 1 {
+			return testkit.Action{Status: http.StatusUnprocessableEntity}
+		}
+		return testkit.Action{Works: true, Close: r.Key == "unknown"}
+	})
+	settings := fixture.DefaultPolicy()
+	r := d.Start(settings, d.WithoutBrake("the first messages fail"))
+	d.Publish("resent", "unknown")
+	d.WaitDepth(d.Dead, 2)
+	r.Terminate()
+
+	retry := []string{"dead-letters", "retry", d.Queue, "--reason", "rejected"}
+	done := []string{"dead-letters", "done", d.Queue, "--id", "unknown", "--yes", "--backup", filepath.Join(t.TempDir(), "done.jsonl")}
+
+	d.Must(redis.Kill())
+	d.WantCommand(settings, 1, "the store cannot tell whether it has lost records", retry...)
+	d.WantCommand(settings, 1, "connection refused", "redrive", d.Queue)
+	d.WantCommand(settings, 0, "would be put back to "+d.Queue+": 1", "redrive", d.Queue, "--since", "1h", "--dry-run")
+
+	d.Must(redis.Start(d.Ctx))
+	d.WantCommand(settings, 1, "left out: 1 dead letter (old). The store shows no trace of a replica", retry...)
+	d.WantCommand(settings, 1, "its record is not in this store", done[:len(done)-2]...)
+
+	r = d.Start(settings)
+	d.Until("a marker", func() (bool, error) {
+		return strings.Contains(r.RunCommand(d.Settings(), "inspect", d.Queue, "c").Notes, "normal after the first start"), nil
+	})
+	d.WantCommand(settings, 1, "left out: 1 dead letter (old). They are older than the store's records", retry...)
+
+	undo := fixture.Submatch(t, d.WantCommand(settings, 0, "marked as done: 1", done...), `To undo: (.*)`)
+	d.Paste(settings, undo, "successes forgotten: 1")
+	d.Publish("unknown")
+	d.WaitDepth(d.Dead, 3)
+	d.Posts("resent", 1)
+	d.Posts("unknown", 1)
 }

@@ -130,6 +130,7 @@ func TestClearingTheDeadLettersOfACrashByWhatIsPrinted(t *testing.T) {
 		// An expired claim is taken over at a random moment, from which a dead letter's name is derived.
 		term.mask(`\b[0-9a-f]{12}\b`, "<its name..>")
 		term.mask(`\d\d:\d\d:\d\d(\.\d+)?Z`, "<time...>")
+		term.mask(`\d{8}T\d{6}\.\d+Z`, "<time...>")
 		term.mask(`\dm\d+s ago`, "<... ago>")
 
 		term.Script("order-1", world.Reply{Hang: true})

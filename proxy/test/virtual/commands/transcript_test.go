@@ -48,6 +48,7 @@ func record(t *testing.T, name string, options world.Options, story func(*termin
 	var term *terminal
 	world.Run(t, options, func(t *testing.T, w *world.World) {
 		term = &terminal{World: w, t: t}
+		term.mask(`/\S+/(orders-[a-z]+-\S+\.jsonl)`, "${1}") // a backup goes to the current folder
 		story(term)
 		compare(t, filepath.Join("testdata", name+".txt"), term.masked())
 	})

@@ -1,0 +1,82 @@
+package letter
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/testseed"
+)
+
+func TestValuesAreComparedWhole(t *testing.T) {
+	list, err := ReadValues(strings.NewReader("K-1\nk-2\n7\n0a0a0a0a-0a0a-0a0a-0a0a-0a0a0a0a0a0a\nK-1\n"), "", Place{})
+	must.Succeed(t, err)
+	must.Equal(t, "different values", 4, len(list.All()))
+
+	for value, want := range map[string][2]bool{
+		"K-1": {true, true}, "K-10": {}, "K-": {}, "70": {}, "": {},
+		"K-2": {false, true}, "007": {false, true}, "7.0": {false, true}, "0A0A0A0A0A0A0A0A0A0A0A0A0A0A0A0A": {false, true},
+	} {
+		must.Equal(t, value+" is listed, and similar", want, [2]bool{list.Has(value), list.HasSimilar(value)})
+	}
+}
+
+// endless counts how much of an input without end was read.
+type endless struct{ read int }
+
+func (e *endless) Read(buffer []byte) (int, error) {
+	e.read += len(buffer)
+	return len(buffer), nil
+}
+
+func TestAListBeyondTheLimitsIsRefused(t *testing.T) {
+	input := new(endless)
+	for want, list := range map[string]io.Reader{
+		"larger than 32 MiB":       input,
+		"more than 500,000 values": strings.NewReader(strings.Repeat("a\n", MaxListValues+1)),
+	} {
+		_, err := ReadValues(list, "", Place{})
+		must.Contain(t, fmt.Sprint(err), want)
+	}
+	must.Equal(t, "bytes read", MaxListBytes+1, input.read)
+}
+
+func TestTheColumnOfMessageIDsIsNotTakenForAnotherPlace(t *testing.T) {
+	by, err := ParsePlace("json:/orderId")
+	must.Succeed(t, err)
+
+	_, err = ReadValues(strings.NewReader("message_id,number\nm-1,K-1\n"), "", by)
+	must.Contain(t, fmt.Sprint(err), "give --column")
+}
+
+// If a value were lost or changed on its way back, the retry of the rest would repeat its work.
+func TestAValueThatCanBeListedIsFoundInTheAnswerOrRefused(t *testing.T) {
+	testseed.Check(t, func(t *rapid.T) {
+		value := rapid.StringMatching(`[aä0 ,;|"'\\\t()-]{1,6}`).Filter(CanBeListed).Draw(t, "value")
+
+		for _, answer := range []string{"K-1\n" + value + "\n", " number \n--------\n " + value + "\n(1 row)\n"} {
+			list, err := ReadValues(strings.NewReader(answer), "", Place{})
+			if err == nil && !list.Has(value) {
+				t.Fatalf("%q was read as %q", answer, list.All())
+			}
+		}
+	})
+}
+
+func TestValuesStayTextInSQL(t *testing.T) {
+	must.Equal(t, "two", `'K-1','x'') OR (''1'`, SQLList([]string{"K-1", "x') OR ('1"}))
+	must.Equal(t, "none", "NULL", SQLList(nil))
+	must.Equal(t, "a backslash, which MySQL takes for an escape", false, CanBeListed(`x\`))
+}
+
+func TestBlanksAroundCommasAreNoPartOfAnID(t *testing.T) {
+	for text, want := range map[string][]string{"U-1, U-2 ,U 3": {"U-1", "U-2", "U 3"}, " a ": {" a "}, `a\, b`: {"a, b"}} {
+		var s Selector
+		must.Succeed(t, s.Set("id", text))
+		must.Equal(t, text, want, s.IDs)
+	}
+}
