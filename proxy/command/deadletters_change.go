@@ -132,7 +132,14 @@ func (b *bulkAction) selectAndConfirm(ctx context.Context, c *deadLetterCall) (d
 			"either select dead letters, with a NAME or an option such as --group, or give --all")
 	}
 
+	if b.removes && c.selector.Except {
+		return deadletters.Selection{}, output.Usagef("--except selects the rest for a retry: name what you remove with --ids")
+	}
+
 	selected, err := c.readSelection(ctx)
+	if errors.As(err, new(deadletters.SeveralEventsError)) {
+		return selected, fmt.Errorf("nothing was changed: %w, with --type and --routing-key", err)
+	}
 
 	// An ID with a reason stands for one event, whose work the operator has looked for. Only conflicts come in numbers.
 	meansOneEvent := len(c.selector.Reasons) > 0 && !slices.Contains(c.selector.Reasons, dedup.ReasonConflict.String())

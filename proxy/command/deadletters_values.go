@@ -23,7 +23,8 @@ type listOptions struct {
 func (o *listOptions) declare(flags *flag.FlagSet) {
 	flags.Func("ids", fmt.Sprintf("select only the IDs, or the values at --by, in this `FILE`: one a line, CSV, or a table of psql or mysql; "+
 		"- for standard input; at most %s values and %d MiB", output.Number(letter.MaxListValues), letter.MaxListBytes>>20), setOnce(&o.ids))
-	flags.Func("except", "select only dead letters whose ID or value is missing from this `FILE`; needs --until", setOnce(&o.except))
+	flags.Func("except", "select only dead letters whose ID or value is missing from this `FILE`; needs --until; not for done or discard",
+		setOnce(&o.except))
 	flags.Func("column", "take the list from the column with this `heading` or number", setOnce(&o.column))
 	flags.Func("by", "use the value at this `PLACE` instead of the ID: json:/POINTER, header:NAME, correlation-id or mark", setOnce(&o.by))
 }

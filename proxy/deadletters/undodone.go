@@ -154,7 +154,7 @@ func (r recordStore) undoSuccesses(ctx context.Context, earlier []deadRecord, re
 	}
 
 	var successes []dedup.Sighting
-	var missing []deadRecord // also those that an interrupted undo has only deleted
+	var missing []deadRecord
 	for i, stored := range sightings {
 		isOwnSuccess := stored.Found && isMarkedAsDone(stored.Record) &&
 			stored.Record.Fingerprint == earlier[i].fingerprint && recorded.contains(stored.Record.At)
@@ -162,7 +162,10 @@ func (r recordStore) undoSuccesses(ctx context.Context, earlier []deadRecord, re
 		if isOwnSuccess {
 			successes = append(successes, stored)
 		}
-		if (isOwnSuccess || !stored.Found) && earlier[i].deadID != "" {
+
+		// An interrupted undo may have only deleted it. Another dead letter without a record is one that MarkDone has refused.
+		lacksRecord := !stored.Found && earlier[i].reason == dedup.ReasonUnknownOutcome
+		if (isOwnSuccess || lacksRecord) && earlier[i].deadID != "" {
 			missing = append(missing, earlier[i])
 		}
 	}

@@ -187,7 +187,7 @@ func (l StoreLoss) explain() string {
 
 	switch l.Cause {
 	case LossNoMarker:
-		return "The store shows no trace of a replica with this DEDUP_PREFIX: it is another store, or it has lost its records"
+		return "The store shows no trace of a replica with this DEDUP_PREFIX: none has used it yet, or it has lost its records"
 	case LossNewMarker:
 		return "They are older than the store's records, which begin at " + at + ", after a first start or a loss"
 	case "evicted":

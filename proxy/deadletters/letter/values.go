@@ -57,6 +57,8 @@ const askForLess = "ask only for the values of the dead letters"
 
 func openList(input io.Reader, column string) (*idlist.List, error) {
 	var content strings.Builder
+	content.Grow(MaxListBytes + 1) // only the part that is filled takes memory, whereas growing would copy it
+
 	size, err := io.Copy(&content, io.LimitReader(input, MaxListBytes+1))
 	if err != nil {
 		return nil, err
@@ -100,9 +102,9 @@ var (
 	uuidMarks   = strings.NewReplacer("-", "", "{", "", "}", "")
 )
 
-// plainForm removes what databases and spreadsheets change: the case, the zeros around a number, and a UUID's dashes.
+// plainForm removes what databases and spreadsheets change: single quotes, the case, the zeros around a number, and a UUID's dashes.
 func plainForm(value string) string {
-	plain := fold(value)
+	plain := fold(strings.Trim(value, "'"))
 	if uuid.MatchString(plain) {
 		plain = uuidMarks.Replace(plain)
 	}

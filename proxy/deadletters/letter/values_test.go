@@ -13,7 +13,7 @@ import (
 )
 
 func TestValuesAreComparedWhole(t *testing.T) {
-	list, err := ReadValues(strings.NewReader("K-1\nk-2\n7\n0a0a0a0a-0a0a-0a0a-0a0a-0a0a0a0a0a0a\nK-1\n"), "", Place{})
+	list, err := ReadValues(strings.NewReader("K-1\n'k-2'\n7\n0a0a0a0a-0a0a-0a0a-0a0a-0a0a0a0a0a0a\nK-1\n"), "", Place{})
 	must.Succeed(t, err)
 	must.Equal(t, "different values", 4, len(list.All()))
 

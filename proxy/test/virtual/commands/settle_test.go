@@ -232,6 +232,19 @@ func TestAWrongDoneIsUndoneByThePrintedStep(t *testing.T) {
 	})
 }
 
+func TestAnUndoLeavesAloneWhatDoneHasRefused(t *testing.T) {
+	withShop(t, func(s *shop) {
+		s.Script("m/invalid", world.Reply{Status: 422})
+		s.stopAnswering()
+		s.order("K-1", "invalid")
+		s.wait(time.Minute)
+
+		s.follow(s.run("dead-letters done orders --all --yes"), "To undo:")
+		s.WantDeadLetters("m/K-1 unknown-outcome", "m/invalid rejected")
+		s.Want("the record of the rejected order", s.Record("m/invalid"), dedup.Record{})
+	})
+}
+
 func TestDoneChangesNothingWithoutItsBackup(t *testing.T) {
 	withShop(t, func(s *shop) {
 		s.stopAnswering()
@@ -315,6 +328,7 @@ func TestTheRestOmitsWhatIsInTheListEvenBeforeDone(t *testing.T) {
 		const retry = "dead-letters retry orders --by mark --except - --column mark"
 		answer := "n;mark\n1;" + forward.Mark(s.Key("m/K-1"))
 		s.WantText("without a bound", s.answer(answer, retry).Stderr, "--except needs the --until")
+		s.WantText("for done", s.answer("m/K-1", "dead-letters done orders --yes --until 1m --except -").Stderr, "with --ids")
 		s.WantText("without a list", s.run("dead-letters retry orders --by mark --all").Stderr, "add --ids")
 
 		s.WantText("the notes", s.answer(answer, retry+" --until 1m").Stderr, "m/K-1  "+forward.Mark(s.Key("m/K-1"))+"  (in-list)")
