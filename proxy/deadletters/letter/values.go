@@ -1,6 +1,7 @@
 package letter
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -56,18 +57,15 @@ func ReadValues(input io.Reader, column string, by Place) (*Values, error) {
 const askForLess = "ask only for the values of the dead letters"
 
 func openList(input io.Reader, column string) (*idlist.List, error) {
-	var content strings.Builder
-	content.Grow(MaxListBytes + 1) // only the part that is filled takes memory, whereas growing would copy it
-
-	size, err := io.Copy(&content, io.LimitReader(input, MaxListBytes+1))
+	content, err := io.ReadAll(io.LimitReader(input, MaxListBytes+1))
 	if err != nil {
 		return nil, err
 	}
-	if size > MaxListBytes {
+	if len(content) > MaxListBytes {
 		return nil, fmt.Errorf("the list is larger than %d MiB: %s", MaxListBytes>>20, askForLess)
 	}
 
-	return idlist.Open(io.NewSectionReader(strings.NewReader(content.String()), 0, size), column)
+	return idlist.Open(io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content))), column)
 }
 
 func (v *Values) add(value string) error {
