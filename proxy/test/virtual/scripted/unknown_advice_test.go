@@ -206,10 +206,13 @@ func TestADeadLetterWithoutAnAnswerNamesItsCause(t *testing.T) {
 		w.Start("first")
 		w.Publish("order")
 		w.Until(2 * time.Minute)
+		must.Contain(t, causes(w), "unexpected EOF")
+
+		w.Command("dead-letters", "discard", world.Queue, "--all", "--yes") // beside it, the duplicate would count as a copy
 		w.Publish("order")
 		w.Until(3 * time.Minute)
 
-		must.Contain(t, causes(w), "unexpected EOF", "an earlier request with this ID has an unknown outcome")
+		must.Contain(t, causes(w), "an earlier request with this ID has an unknown outcome")
 	})
 }
 
