@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/output/remedy"
 	"rabbitonce/proxy/status/failure"
 	"rabbitonce/proxy/status/unknown"
@@ -31,6 +32,18 @@ const rejectModeRemedy remedy.Text = "`rabbitonce inspect QUEUE` shows the reaso
 	"If it is conflict, first discard that dead letter, or send it under a new ID. " +
 	"For the others, fix the cause, then run `rabbitonce redrive QUEUE --from NAME` with the name of that queue."
 
+// DeadLettersWait begins the notice of a queue whose dead letters could be counted.
+const DeadLettersWait = "dead letters are waiting"
+
+// WithDeadLetterCount puts a number into a text that says that dead letters are waiting. It leaves other texts as they are.
+func WithDeadLetterCount(text string, count int) string {
+	counted := output.Number(count) + " " + DeadLettersWait
+	if count == 1 {
+		counted = "1 dead letter is waiting"
+	}
+	return strings.Replace(text, DeadLettersWait, counted, 1)
+}
+
 // deadLetters returns a notice if the dead-letter queue holds messages. If the depth of that queue is unknown, this
 // replica's recent dead letters decide instead.
 func deadLetters(s *Snapshot) *Notice {
@@ -47,7 +60,7 @@ func deadLetters(s *Snapshot) *Notice {
 		Remedy:    DeadLetterRemedy,
 	}
 	if areWaiting {
-		notice.What = "dead letters are waiting"
+		notice.What = DeadLettersWait
 		notice.Said = describeDeadLetterCount(s)
 		if len(s.DeadLettersSharedBy) > 0 {
 			notice.What += " in a shared queue"

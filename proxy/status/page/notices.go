@@ -7,18 +7,46 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"rabbitonce/proxy/output"
+	"rabbitonce/proxy/status"
 )
 
 // noticeSection shows a notice with the affected queues, the remedy and the errors.
 func (v *view) noticeSection(notice noticeGroup) g.Node {
 	return h.Section(h.Class("notice "+notice.Severity.String()),
-		h.H2(g.Text(output.Capitalize(notice.What))),
+		h.H2(g.Text(v.noticeTitle(notice))),
 		v.affected(notice),
 		remedySteps(notice, v.process.EnvFile),
 		v.meanwhile(notice),
 		g.Map(notice.errors, func(e queueText) g.Node { return v.detail(notice, e) }),
 		labelledParagraph("Manual", "", manualLink(notice.Page)),
 	)
+}
+
+// noticeTitle adds the number of waiting dead letters to their notice, whose own text must stay the same for the log.
+func (v *view) noticeTitle(notice noticeGroup) string {
+	if notice.Name != status.ConditionDeadLetters {
+		return output.Capitalize(notice.What)
+	}
+
+	affected := map[string]bool{}
+	for _, name := range notice.queues {
+		affected[name] = true
+	}
+
+	count := 0
+	counted := map[string]bool{} // several queues can share one dead-letter queue
+	for _, q := range v.queues {
+		if affected[q.Name] && q.DeadLettersWaiting != nil && !counted[q.DeadLetterQueue] {
+			counted[q.DeadLetterQueue] = true
+			count += *q.DeadLettersWaiting
+		}
+	}
+	return output.Capitalize(status.WithDeadLetterCount(notice.What, count))
+}
+
+// saysError reports whether the Said of a notice is an error, and not a mere detail.
+func saysError(notice status.Notice) bool {
+	return !notice.Informational && notice.Name != status.ConditionDeadLetters
 }
 
 // meanwhile says what happens to the messages. It names the queues if that is not the same for all.
@@ -39,7 +67,7 @@ func (v *view) detail(notice noticeGroup, e queueText) g.Node {
 		names = g.Group{v.queueNames(e.queues), g.Text(": ")}
 	}
 
-	if notice.Informational {
+	if !saysError(notice.Notice) {
 		return labelledParagraph("Details", "", names, g.Text(e.text))
 	}
 	return errorQuoteAfter(names, e.text)

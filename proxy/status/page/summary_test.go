@@ -86,6 +86,23 @@ func TestNoticesOfManyQueues(t *testing.T) {
 	}
 }
 
+func TestTheNoticeCountsWaitingDeadLettersInItsHeading(t *testing.T) {
+	waitingIn := func(queue, deadLetterQueue string, count int) status.Snapshot {
+		s := allWell()
+		s.Name = queue
+		s.DeadLetterQueue = deadLetterQueue
+		s.DeadLettersWaiting = &count
+		return s
+	}
+
+	one := htmlOf(t, viewOf(waitingIn("orders", "orders.dead", 1)))
+	must.Contain(t, one, "<h2>1 dead letter is waiting</h2>")
+	must.Omit(t, one, "<q>")
+
+	several := viewOf(waitingIn("orders", "orders.dead", 1200), waitingIn("bills", "all.dead", 3), waitingIn("mails", "all.dead", 3))
+	must.Contain(t, htmlOf(t, several), "<h2>1,203 dead letters are waiting</h2>")
+}
+
 func TestEachErrorOfASharedNoticeNamesItsQueues(t *testing.T) {
 	queues := make([]status.Snapshot, 3)
 	for i, name := range []string{"orders", "bills", "mails"} {

@@ -116,7 +116,7 @@ func (v *view) addQueue(snapshot *status.Snapshot) {
 			q.severity = notice.Severity
 			q.summary = q.stateText() + ": " + cmp.Or(notice.Cause, notice.What)
 		}
-		if notice.Said != "" && !notice.Informational { // the text of the error behind the notice
+		if notice.Said != "" && saysError(notice) { // the text of the error behind the notice
 			q.errors = append(q.errors, notice.Said)
 		}
 	}
