@@ -30,6 +30,9 @@ type actionResult struct {
 	outcomes []link // set if messages were sent, or may have been
 }
 
+// hasSent reports whether messages were sent, or may have been. r may be nil.
+func (r *actionResult) hasSent() bool { return r != nil && len(r.outcomes) > 0 }
+
 // startPlan starts a plan that the operator has confirmed.
 func (c *Console) startPlan(w http.ResponseWriter, r *http.Request) error {
 	p, err := c.plans.byID(r.PostForm.Get("plan"))

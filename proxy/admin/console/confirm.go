@@ -25,8 +25,9 @@ import (
 // confirmPage asks the operator to confirm a plan.
 type confirmPage struct {
 	action    bulkAction
-	selection     // as requested
-	expected  int // how many dead letters the previous page showed; 0 if unknown
+	selection        // as requested
+	expected  int    // how many dead letters the previous page showed; 0 if unknown
+	fromPage  string // the number of that page in its list; may be ""
 
 	// Set by Console.createPlan.
 	planID   string
@@ -34,6 +35,7 @@ type confirmPage struct {
 	refused  int      // selected, but left out of the plan
 	cautions []string // what the action would refuse, repeat or risk; may include empty texts
 	scan     deadletters.Scan
+	listed   []deadletters.Summary // the plan's; nil if they are too many, or the queue is too long for another pass
 	sample   deadletters.Sample
 	overview deadletters.Overview // zero if the sample has all, or the queue is too long for another pass
 }
@@ -55,6 +57,7 @@ func (c *Console) showConfirmation(w http.ResponseWriter, r *http.Request) error
 		action:    action,
 		selection: selected,
 		expected:  max(shown, len(selected.selector.Names)),
+		fromPage:  r.Form.Get("page"),
 	}
 
 	read := func(ctx context.Context, onProgress deadletters.ProgressFunc) (view, error) {
@@ -88,11 +91,14 @@ func (c *Console) createPlan(ctx context.Context, page *confirmPage, onProgress 
 		return err
 	}
 
-	p := &plan{id: page.planID, action: page.action, queue: page.queue, selected: selected, listURL: page.listURL()}
-	if len(page.sample.Examples) == 1 {
-		p.onlyID = page.sample.Examples[0].ID
-	}
-	c.plans.add(p)
+	c.plans.add(&plan{
+		id:       page.planID,
+		action:   page.action,
+		queue:    page.queue,
+		selected: selected,
+		ids:      idsOf(slices.Concat(page.listed, page.sample.Examples)),
+		listURL:  page.listURL("", page.ticks.without(selected.Names)),
+	})
 	return nil
 }
 
@@ -109,21 +115,58 @@ func (p *confirmPage) retryCautions(ctx context.Context, selected deadletters.Se
 func (p *confirmPage) readContents(ctx context.Context, names letter.Names, onProgress deadletters.ProgressFunc) (err error) {
 	planned := letter.Selector{Names: names, Text: p.selector.Text}
 	p.sample, err = p.queue.deadLetters.Sample(ctx, planned, onProgress)
+	if err != nil || p.count <= len(p.sample.Examples) {
+		return err
+	}
 
-	needsGroups := p.count > len(p.sample.Examples) && p.scan.Read <= maxForSecondPass
-	if err == nil && needsGroups {
+	isShort := p.scan.Read <= maxForSecondPass
+	if p.listsEach() || isShort && p.action == retryAction { // the outcome of a retry is found by the IDs
+		const offset = 0
+		listing, err := p.queue.deadLetters.List(ctx, planned, offset, maxListed, onProgress)
+		if err != nil {
+			return err
+		}
+		p.listed = listing.DeadLetters
+	}
+
+	if isShort {
 		p.overview, err = p.queue.deadLetters.Groups(ctx, planned, onProgress)
 	}
 	return err
 }
 
-// listURL returns the list from which single dead letters were chosen. After an action on a whole list, that would be
-// empty, so the result is then the queue's list.
-func (p *confirmPage) listURL() string {
+// listsEach reports whether the operator has judged each dead letter, and so must see each again.
+func (p *confirmPage) listsEach() bool { return p.selector.Names != nil || p.action == doneAction }
+
+// shown returns the dead letters that the page lists.
+func (p *confirmPage) shown() []deadletters.Summary {
+	if p.listsEach() && p.listed != nil {
+		return p.listed
+	}
+	return p.sample.Examples
+}
+
+// idsOf returns the message ID of each dead letter that has one.
+func idsOf(deadLetters []deadletters.Summary) map[letter.Name]string {
+	ids := map[letter.Name]string{}
+	for _, dead := range deadLetters {
+		if dead.ID != "" {
+			ids[dead.Name] = dead.ID
+		}
+	}
+	return ids
+}
+
+// backURL returns the list as the operator has left it.
+func (p *confirmPage) backURL() string { return p.listURL(p.fromPage, p.ticks) }
+
+// listURL returns a page of the list from which single dead letters were chosen. After an action on a whole list, that
+// would be empty, so the result is then the queue's list.
+func (p *confirmPage) listURL(number string, ticked ticks) string {
 	if p.selector.Names == nil {
 		return p.queue.listURL()
 	}
-	return p.url("queue")
+	return p.url("queue", "page", number, "ticks", ticked.String())
 }
 
 // readSelection returns the dead letters for the plan. It leaves out those that cannot be marked as done, and adds the
@@ -167,7 +210,7 @@ func (p *confirmPage) screen(*actionResult) screen {
 		content.body = g.Group{
 			heading(markWarning, content.title, nil),
 			p.warnings(),
-			buttonRow(primaryButton(p.listURL(), "Back to the list")),
+			buttonRow(primaryButton(p.backURL(), "Back to the list")),
 		}
 		return content
 	}
@@ -179,17 +222,20 @@ func (p *confirmPage) screen(*actionResult) screen {
 		content.body = g.Group{
 			heading(markWarning, content.title, g.If(areGone, reason)),
 			scanNotes(p.scan),
-			buttonRow(primaryButton(p.listURL(), "Back to the list")),
+			buttonRow(primaryButton(p.backURL(), "Back to the list")),
 		}
 		return content
 	}
+
+	isLong := len(p.shown()) > len(p.sample.Examples) // the keyboard need not pass every row
 
 	content.title = withCount(p.action.confirmTitle, p.count) + "?"
 	content.body = g.Group{
 		heading(markQuestion, content.title, g.Text(p.action.effect.WithEnvFile(p.queue.envFile).String())),
 		p.warnings(),
+		g.If(isLong, p.form()),
 		p.contents(),
-		p.form(),
+		g.If(!isLong, p.form()),
 	}
 	return content
 }
@@ -201,12 +247,11 @@ func (p *confirmPage) contents() g.Node {
 		selected = "Selected in " + p.queue.Name
 	}
 
-	examples := p.sample.Examples
+	examples := p.shown()
 	more := p.count - len(examples)
 
 	return g.Group{
 		h.H2(h.Class("list"), g.Text(selected)),
-		g.If(p.selector.Text != "", matchedValues(p.sample)),
 		g.If(p.overview.Total > 0, groupList(p.overview, nil)), // nil: without links and buttons
 		deadLetterTable{queue: p.queue}.render(examples),
 		g.If(more > 0, sideNote("And "+output.Number(more)+" more.")),
@@ -235,6 +280,7 @@ func (p *confirmPage) warnings() g.Node {
 		g.If(p.scan.Held, warningBox(reader.HeldNotice)),
 		g.Map(p.scan.LeftOut, p.leftOutNotice),
 		g.Map(p.cautions, warningBox),
+		g.If(p.selector.Text != "", matchedValues(p.sample)),
 	}
 }
 
@@ -251,7 +297,7 @@ func (p *confirmPage) form() g.Node {
 		g.If(p.action == discardAction, p.exportStep()),
 		buttonRow(
 			h.Button(h.ID("confirm"), h.Class(buttonClass), g.Text(withCount(p.action.confirmTitle, p.count))),
-			button(p.listURL(), "Cancel"),
+			button(p.backURL(), "Cancel"),
 		),
 	)
 }
@@ -268,6 +314,7 @@ func rateField(rate float64) g.Node {
 // exportStep offers to download the dead letters before they are discarded, or to do without a copy.
 func (p *confirmPage) exportStep() g.Node {
 	return h.Div(h.ID("export"), h.Data("plan", p.planID),
+		ignoreEnter(),
 		buttonRow(
 			primaryButton(withQuery("export", "plan", p.planID), "Download the export"),
 			h.Small(h.Role("status"), g.Text("First save a copy, with every byte and header.")),

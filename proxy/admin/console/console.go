@@ -97,7 +97,7 @@ func (c *Console) Serve(ctx context.Context, listener net.Listener) error {
 		Handler:           c.routes(),
 		ReadHeaderTimeout: 10 * time.Second,
 		IdleTimeout:       time.Minute,
-		MaxHeaderBytes:    64 << 10,
+		MaxHeaderBytes:    128 << 10, // for an address with the ticks of all pages
 	}
 	serveErr := make(chan error, 1)
 	go func() { serveErr <- server.Serve(listener) }()

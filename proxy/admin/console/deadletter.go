@@ -97,9 +97,9 @@ func (p *deadLetterPage) buttons() g.Node {
 	}
 
 	return buttonRow(
-		button(confirmURL(retryAction), "Retry"),
-		g.If(p.detail.CanBeDone, button(confirmURL(doneAction), "Mark as done")),
-		button(confirmURL(discardAction), "Discard"),
+		g.If(p.detail.CanBeDone, button(confirmURL(doneAction), doneAction.label)),
+		button(confirmURL(retryAction), retryAction.label),
+		button(confirmURL(discardAction), discardAction.label),
 		button(p.url("export"), "Export"),
 	)
 }

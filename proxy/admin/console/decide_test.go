@@ -47,9 +47,10 @@ func TestUnknownOutcomesAreDecidedFromOneList(t *testing.T) {
 func TestRetryAllLeavesOutWhatMayBeDoneAndLeadsToIt(t *testing.T) {
 	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy, "DEDUP_RETENTION=48h"}}, func(t *testing.T, w *world.World) {
 		addDeadLetters(w, "rejected", "old")
+		addDeadLetters(w, "unknown-outcome", "unknown-1")
 		time.Sleep(48 * time.Hour)
 		addDeadLetters(w, "rejected", "new")
-		addDeadLetters(w, "unknown-outcome", "unknown-1", "unknown-2")
+		addDeadLetters(w, "unknown-outcome", "unknown-2")
 		v := visit(t, w)
 
 		asked := v.open(v.open(ordersPage).link("Retry all")).wants(200, "Retry 1 dead letter?",
@@ -59,7 +60,8 @@ func TestRetryAllLeavesOutWhatMayBeDoneAndLeadsToIt(t *testing.T) {
 		v.open(v.open(ordersPage).link("Retry all")).wants(200, "3 dead letters may be done already")
 
 		v.open(asked.link("Decide about each")).wants(200, "2 dead letters with an unknown outcome")
-		old := v.open(asked.link("List them")).wants(200, "1 dead letter from before", ">old</a>")
+		old := v.open(asked.link("List them")).wants(200, "1 dead letter with a reason other than", ">old</a>")
+		must.Omit(t, old.text, "unknown-1")
 		v.open(old.link("Retry all")).wants(200, "Retry 1 dead letter?", "a retry can repeat the work")
 	})
 }
@@ -76,10 +78,7 @@ func TestRetryAllKeepsTheOrderOfAnOrderedQueue(t *testing.T) {
 		refused := v.open(list.link("Retry all")).wants(200, "Nothing was retried", "ORDERING", "Left out: 1 dead letter (unknown-outcome)")
 		must.Omit(t, refused.text, `name="plan"`, "number has changed")
 
-		ticked := "/confirm?queue=" + world.Queue + "&ticked=1&do=retry"
-		for _, box := range regexp.MustCompile(`name="name" value="(\w+)"`).FindAllStringSubmatch(list.text, -1) {
-			ticked += "&name=" + box[1]
-		}
+		ticked := "/confirm?queue=" + world.Queue + "&ticked=1&do=retry&ticks=" + list.field("ticks")
 		v.settle(v.post("/act", "plan", v.open(ticked).field("plan"))).wants(200, "Retried 3")
 		time.Sleep(time.Minute)
 

@@ -171,6 +171,21 @@ func (c *Console) sendExportProgress(w http.ResponseWriter, r *http.Request) err
 
 // sendBody downloads the whole body of one dead letter, unpacked.
 func (c *Console) sendBody(w http.ResponseWriter, r *http.Request) error {
+	return c.downloadBody(w, r, func(body letter.Body) []byte { return body.Content })
+}
+
+// sendBodyText gives the page's script the body of one dead letter, as the dead letter's own page shows it.
+func (c *Console) sendBodyText(w http.ResponseWriter, r *http.Request) error {
+	return c.downloadBody(w, r, func(body letter.Body) []byte {
+		text := escapeInvisible(crlfToLF(body.Readable()))
+		if body.Truncated {
+			text += "\n… Only the beginning is shown. The dead letter's page has a download."
+		}
+		return []byte(text)
+	})
+}
+
+func (c *Console) downloadBody(w http.ResponseWriter, r *http.Request, contentOf func(letter.Body) []byte) error {
 	q, name, err := c.requestedDeadLetter(r)
 	if err != nil {
 		return err
@@ -182,7 +197,7 @@ func (c *Console) sendBody(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 
-		_, err = file.Write(detail.Body.Content)
+		_, err = file.Write(contentOf(detail.Body))
 		return err
 	}
 

@@ -80,6 +80,7 @@ func (p *deadLetterPage) editForm(lastAction *actionResult) g.Node {
 	}
 
 	form := h.Form(h.Method("post"), h.Action(withQuery(p.url("edit"), "id", p.detail.ID)),
+		ignoreEnter(),
 		pageField(),
 		g.If(p.editor.editable, bodyTextArea(text)),
 		g.If(p.editor.reformats, warningBox(reformatWarning.WithEnvFile(p.queue.envFile).String())),

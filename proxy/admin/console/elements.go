@@ -73,6 +73,12 @@ func buttonRow(children ...g.Node) g.Node {
 	return h.P(h.Class("buttons"), g.Group(children))
 }
 
+// ignoreEnter, as the first button of a form, keeps Enter on a check box from choosing an action. Enter presses that
+// button, whose method does nothing outside a dialog.
+func ignoreEnter() g.Node {
+	return h.Button(h.Class("ignored"), h.FormMethod("dialog"), h.FormNoValidate(), g.Attr("hidden"))
+}
+
 // hiddenFields returns hidden form fields for alternating names and values. It leaves out empty values.
 func hiddenFields(namesAndValues ...string) g.Node {
 	var fields g.Group

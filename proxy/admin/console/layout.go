@@ -97,7 +97,7 @@ func (s screen) footer() g.Node {
 
 	return h.Footer(h.P(
 		g.Text("Read at "+status.Clock(s.readAt)+" · "),
-		h.A(h.Href(s.address), g.Text("Read again")),
+		h.A(h.Href(s.address), keepsTicks(), g.Text("Read again")),
 	))
 }
 

@@ -22,6 +22,8 @@ const (
 	pageSize = 50
 	maxPages = 100 // the memory of a list grows with its offset
 
+	maxListed = pageSize * maxPages // the most dead letters that can be ticked, and that a confirmation lists
+
 	// maxForSecondPass is the length up to which reading a queue twice costs no noticeable time.
 	maxForSecondPass = 2000
 )
@@ -44,11 +46,13 @@ type listPage struct {
 	undecided int // how many of those have not succeeded since
 	succeeded int // how many of total have succeeded since
 	scan      deadletters.Scan
+
+	otherTicks ticks // on other pages
 }
 
 // showList shows a queue's dead letters grouped by cause, or those of a group, a search or a later page.
 func (c *Console) showList(w http.ResponseWriter, r *http.Request) error {
-	selected, err := c.requestedSelection(r)
+	selected, err := c.requestedList(r)
 	if err != nil {
 		return err
 	}
@@ -118,7 +122,35 @@ func (p *listPage) read(ctx context.Context, onProgress deadletters.ProgressFunc
 	}
 
 	p.byStatus, err = searchStatus(ctx, p.selection, onProgress)
+	if err != nil {
+		return err
+	}
+	return p.findOtherTicks(ctx, onProgress)
+}
+
+// findOtherTicks looks for the ticked dead letters that are not on this page. They may have been handled meanwhile.
+func (p *listPage) findOtherTicks(ctx context.Context, onProgress deadletters.ProgressFunc) error {
+	p.otherTicks = p.selection.ticks.without(p.names())
+	if len(p.otherTicks) == 0 {
+		return nil
+	}
+
+	selector := p.selection.selector
+	selector.Names = letter.Names(p.otherTicks)
+	found, scan, err := p.selection.queue.deadLetters.Select(ctx, selector, onProgress)
+	if !scan.Held {
+		p.otherTicks = ticks(found.Names)
+	}
 	return err
+}
+
+// names returns those of the page's rows.
+func (p *listPage) names() letter.Names {
+	names := letter.Names{}
+	for _, dead := range p.rows {
+		names[dead.Name] = true
+	}
+	return names
 }
 
 // offset returns the number of dead letters on earlier pages.
@@ -128,8 +160,12 @@ func (p *listPage) offset() int { return (p.number - 1) * pageSize }
 func (p *listPage) isForDeciding() bool { return p.total > 0 && p.unknown == p.total && !p.showGroups }
 
 // screen shows the headline, any records, the groups and the table.
-func (p *listPage) screen(*actionResult) screen {
+func (p *listPage) screen(lastAction *actionResult) screen {
 	icon, title, subtitle := p.headline()
+	if icon == markOK && (p.hold != nil || lastAction.hasSent()) { // an empty list proves no success
+		icon = markInfo
+	}
+
 	body := g.Group{
 		h.Div(h.Class("spread lead"),
 			heading(icon, title, subtitle),
@@ -153,7 +189,7 @@ func (p *listPage) screen(*actionResult) screen {
 	if len(p.rows) > 0 {
 		body = append(body, p.tableForm())
 	} else if p.total > 0 { // only the groups were read, or the page is beyond the end
-		body = append(body, buttonRow(button(p.pageURL(1), "List the oldest")))
+		body = append(body, buttonRow(button(p.selection.url("queue", "page", "1"), "List the oldest")))
 	}
 
 	return screen{
@@ -264,40 +300,37 @@ func (p *listPage) tableForm() g.Node {
 
 		hasNewer := last < p.allRows
 		pager = buttonRow(
-			g.If(p.number > 1, button(p.pageURL(p.number-1), "Older")),
-			g.If(hasNewer && p.number < maxPages, button(p.pageURL(p.number+1), "Newer")),
+			g.If(p.number > 1, pageButton(p.number-1, "Older")),
+			g.If(hasNewer && p.number < maxPages, pageButton(p.number+1, "Newer")),
 			g.If(hasNewer && p.number == maxPages, h.Small(g.Text("To see newer ones, search, or open a group."))),
 		)
 	}
 
-	rows := deadLetterTable{queue: p.selection.queue, checkBoxes: true}.render(p.rows)
+	rows := deadLetterTable{queue: p.selection.queue, ticks: p.selection.ticks}.render(p.rows)
 	if p.isForDeciding() {
 		rows = h.Ul(h.Class("rows decisions"), g.Map(p.rows, p.selection.decisionRow))
 	}
 
+	var number string // the first list of a queue has none
+	if !p.showGroups {
+		number = strconv.Itoa(p.number)
+	}
+
 	return h.Form(h.Action("confirm"),
+		ignoreEnter(),
 		hiddenFields(p.selection.parameters()...),
 		hiddenFields("ticked", "1"),
-		h.H2(h.Class("list"), g.Text(title)),
+		h.Div(h.Class("spread above"), h.H2(h.Class("list"), g.Text(title)), tickAllButton(p.names(), pager != nil)),
 		rows,
-		tickedButtons(),
+		p.selection.queue.tickedBar(p.otherTicks, p.selection.url("queue", "page", number)),
 		pager,
+		hiddenFields("page", number), // after the pager, because the first value of a parameter counts
 	)
 }
 
-func (p *listPage) pageURL(number int) string {
-	return p.selection.url("queue", "page", strconv.Itoa(number))
-}
-
-// tickedButtons returns the buttons that act on the dead letters whose check boxes are ticked.
-func tickedButtons() g.Node {
-	return h.P(h.Class("buttons ticked"),
-		h.Span(h.ID("ticked"), g.Text("Ticked")),
-		h.Button(h.Name("do"), h.Value(retryAction.name), g.Text("Retry")),
-		h.Button(h.Name("do"), h.Value(doneAction.name), g.Text("Mark as done")),
-		h.Button(h.Name("do"), h.Value(discardAction.name), g.Text("Discard")),
-		h.Button(h.FormAction("export"), g.Text("Export")),
-	)
+// pageButton leads to another page of the list. It submits the form, which takes the ticks along.
+func pageButton(number int, label string) g.Node {
+	return h.Button(h.FormAction("queue"), h.Name("page"), h.Value(strconv.Itoa(number)), g.Text(label))
 }
 
 // scanNotes says which messages a read of the dead-letter queue has left out.

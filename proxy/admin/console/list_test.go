@@ -97,3 +97,15 @@ func TestTheCauseOfAMissingIDIsShownWhole(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyARowWithACutBodyExpands(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		addRejected(w, "short", 422, `{"order":"K-1"}`)
+		addRejected(w, "long", 422, `{"lines":"`+strings.Repeat("tea ", 300)+"\u202e"+`","order":"K-2"}`)
+		v := visit(t, w)
+
+		list := v.open(ordersPage).wants(200, "Whole body: long")
+		must.Omit(t, list.text, "K-2", "Whole body: short")
+		v.open(list.find(`data-body="([^"]+)"`)).wants(200, `"order": "K-2"`, `\u202e`)
+	})
+}

@@ -3,10 +3,12 @@ package console
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
 	"rabbitonce/proxy/deadletters"
+	"rabbitonce/proxy/deadletters/letter"
 	"rabbitonce/proxy/deadletters/reader"
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/output/remedy"
@@ -21,6 +23,7 @@ const (
 // bulkAction is an action on several dead letters. In its titles, %s stands for a text such as "3 dead letters".
 type bulkAction struct {
 	name          string // the value of the parameter "do"
+	label         string // of its button
 	confirmTitle  string
 	progressTitle string
 	resultTitle   string
@@ -32,6 +35,7 @@ type bulkAction struct {
 var (
 	retryAction = bulkAction{
 		name:          "retry",
+		label:         "Retry",
 		confirmTitle:  "Retry %s",
 		progressTitle: "Retrying %s",
 		resultTitle:   "Retried %s",
@@ -42,6 +46,7 @@ var (
 	}
 	discardAction = bulkAction{
 		name:          "discard",
+		label:         "Discard",
 		confirmTitle:  "Discard %s",
 		progressTitle: "Discarding %s",
 		resultTitle:   "Discarded %s",
@@ -52,6 +57,7 @@ var (
 	}
 	doneAction = bulkAction{
 		name:          "done",
+		label:         "Mark as done",
 		confirmTitle:  "Mark %s as done",
 		progressTitle: "Marking %s as done",
 		resultTitle:   "Marked %s as done",
@@ -84,8 +90,8 @@ type plan struct {
 	action   bulkAction
 	queue    *queue
 	selected deadletters.Selection
-	onlyID   string // the message ID, if the plan has one dead letter
-	listURL  string // where the operator goes on afterwards
+	ids      map[letter.Name]string // the message IDs, of those that have one and were read for the confirmation
+	listURL  string                 // where the operator goes on afterwards
 
 	mu       sync.Mutex            // guards exported
 	exported deadletters.Selection // what the last complete download contained; empty before the first
@@ -123,7 +129,7 @@ func (p *plan) execute(
 	p.queue.unconfirmed.add(result.Unconfirmed)
 	outcomes := p.queue.outcomeLinks(result.Unconfirmed)
 	if p.action == retryAction && result.Changed > 0 && outcomes == nil {
-		outcomes = []link{p.queue.outcomeLink(p.onlyID)}
+		outcomes = []link{p.outcomeLink()}
 	}
 
 	return &actionResult{
@@ -132,6 +138,20 @@ func (p *plan) execute(
 		err:      err,
 		nextURL:  p.listURL,
 		outcomes: outcomes,
+	}
+}
+
+func (p *plan) knowsAllIDs() bool { return len(p.ids) == len(p.selected.Names) }
+
+// outcomeLink leads to what became of the plan's messages. Without their IDs and records, it leads to all dead letters.
+func (p *plan) outcomeLink() link {
+	switch {
+	case p.knowsAllIDs() && len(p.ids) == 1:
+		return p.queue.outcomeLink(slices.Collect(maps.Values(p.ids))[0])
+	case p.knowsAllIDs() && p.queue.deadLetters.CanRecordSuccess():
+		return link{address: withQuery("outcome", "plan", p.id), text: "Check the outcome"}
+	default:
+		return link{address: p.queue.listURL(), text: "See whether any return as dead letters"}
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"rabbitonce/proxy/deadletters"
 	"rabbitonce/proxy/deadletters/reader"
 	"rabbitonce/proxy/output"
+	"rabbitonce/proxy/status"
 )
 
 // queuesPage is the first page. It lists all queues with the number of their dead letters, and the waiting retries.
@@ -104,6 +105,7 @@ func (p *queuesPage) screen(*actionResult) screen {
 		title: title,
 		body: g.Group{
 			heading(icon, title, g.Text(subtitle)),
+			g.Group(p.retries.holds),
 			h.Ul(h.Class("rows"), g.Map(p.depths, p.row)),
 			p.retries.node(),
 			g.If(p.statusPage != "", statusPageNote(p.statusPage)),
@@ -118,16 +120,17 @@ func (p *queuesPage) headline() (icon mark, title, subtitle string) {
 		return markWarning, waitingText(p.total), "Open a queue to see them by cause."
 	case p.incomplete:
 		return markWarning, "Not all dead letters could be counted", "The list says why."
+	case len(p.retries.holds) > 0:
+		return markWarning, "No dead letters, but messages are held", "What you have retried may still wait."
+	case p.retries.total > 0:
+		return markInfo, "No dead letters are waiting", "Still waiting for a retry: " + output.Plural(p.retries.total, "message") + "."
 	default:
 		return markOK, "No dead letters are waiting", "Search for a message ID to see what became of it."
 	}
 }
 
 func waitingText(count int) string {
-	if count == 1 {
-		return "1 dead letter is waiting"
-	}
-	return output.Number(count) + " dead letters are waiting"
+	return status.WithDeadLetterCount(status.DeadLettersWait, count)
 }
 
 // row shows one queue with the number of its dead letters.

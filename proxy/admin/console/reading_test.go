@@ -35,7 +35,7 @@ func TestPagesOfAList(t *testing.T) {
 		addDeadLetters(w, "rejected", world.IDs("a", 70)...)
 		v := visit(t, w)
 		first := v.open(ordersPage).wants(200, "1 to 50 of 70")
-		second := v.open(first.link("Newer")).wants(200, "51 to 70 of 70", "Older")
+		second := v.open(ordersPage+"&page="+first.find(`name="page" value="(\d+)">Newer`)).wants(200, "51 to 70 of 70", "Older")
 		for _, id := range world.IDs("a", 70) {
 			w.Want("rows of "+id, strings.Count(first.text+second.text, ">"+id+"</a>"), 1)
 		}

@@ -23,6 +23,7 @@ const recentRetriesNote = "The list has the retries among the last 100 failures 
 type recentRetries struct {
 	queue    *queue
 	messages []status.RecentFailure
+	hold     g.Node // why messages wait in the queue; may be nil
 }
 
 // readRecentRetries returns the retries whose ID contains text. It returns none if no process answers.
@@ -38,7 +39,7 @@ func (c *Console) readRecentRetries(ctx context.Context, queues []*queue, text s
 		if !answered { // the other queues would each wait for the same failure
 			break
 		}
-		retries[q] = recentRetries{queue: q, messages: slices.DeleteFunc(state.Messages, isOther)}
+		retries[q] = recentRetries{queue: q, messages: slices.DeleteFunc(state.Messages, isOther), hold: c.holdNotice(q, state)}
 	}
 	return retries
 }

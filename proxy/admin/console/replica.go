@@ -35,6 +35,10 @@ func (c *Console) askReplica(ctx context.Context, q *queue) (state replicaState,
 // readHold says why a message that is sent to q may wait there, as behind the brake. It is nil if no reason is known.
 func (c *Console) readHold(ctx context.Context, q *queue) g.Node {
 	state, _ := c.askReplica(ctx, q)
+	return c.holdNotice(q, state)
+}
+
+func (c *Console) holdNotice(q *queue, state replicaState) g.Node {
 	index := slices.IndexFunc(state.Notices, status.Notice.HoldsMessages)
 	if index < 0 {
 		return nil

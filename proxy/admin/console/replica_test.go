@@ -30,6 +30,7 @@ func TestACorrectionBehindTheBrakeIsSaidToBeInTheQueue(t *testing.T) {
 
 		sent := v.settle(v.edit("wrong", "corrected")()).wants(200, "Sent wrong", "may wait there", "brake")
 		v.open(sent.link("Check the outcome of wrong")).wants(200, "wrong has no outcome yet", "still in the queue", "brake", ">Status page<")
+		v.open("/").wants(200, "brake", ">Status page<")
 		w.Want("requests", len(w.Requests("wrong")), 0)
 	})
 }

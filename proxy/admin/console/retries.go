@@ -15,10 +15,15 @@ import (
 	"rabbitonce/proxy/pipeline/replicas"
 )
 
+// maxHoldsShown keeps the first page short when one cause holds all queues.
+const maxHoldsShown = 3
+
 // retriesSection is the part of the first page that shows the waiting retries.
 type retriesSection struct {
 	queues   []queueRetries // only those that have retries, or may have
 	canRetry bool           // the console has a store
+	total    int            // of the retries that were counted
+	holds    []g.Node       // why messages wait, for the first few queues that are held
 }
 
 type queueRetries struct {
@@ -44,6 +49,11 @@ func (c *Console) countRetries(ctx context.Context) (retriesSection, error) {
 
 	section := retriesSection{canRetry: c.store != nil}
 	for i, waiting := range counts {
+		section.total += waiting.Count
+		if hold := recent[c.queues[i]].hold; hold != nil && len(section.holds) < maxHoldsShown {
+			section.holds = append(section.holds, hold)
+		}
+
 		if waiting.Count > 0 || waiting.Err != nil || queues[i].Ordering.Enabled() {
 			section.queues = append(section.queues, queueRetries{queue: c.queues[i], Waiting: waiting, recent: recent[c.queues[i]]})
 		}

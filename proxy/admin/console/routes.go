@@ -31,11 +31,13 @@ func (c *Console) routes() http.Handler {
 	mux.Handle("GET /letter", c.handler(c.showDeadLetter))
 	mux.Handle("GET /confirm", c.handler(c.showConfirmation))
 	mux.Handle("GET /action", c.handler(c.showAction))
+	mux.Handle("GET /outcome", c.handler(c.showOutcome))
 
 	mux.Handle("GET /progress", c.handler(c.sendProgress))
 	mux.Handle("GET /exported", c.handler(c.sendExportProgress))
 	mux.Handle("GET /export", c.handler(c.sendExport))
 	mux.Handle("GET /body", c.handler(c.sendBody))
+	mux.Handle("GET /body-text", c.handler(c.sendBodyText))
 
 	mux.Handle("POST /act", c.handler(c.startPlan))
 	mux.Handle("POST /edit", c.handler(c.startEdit))

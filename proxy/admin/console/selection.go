@@ -5,13 +5,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
+	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/deadletters"
 	"rabbitonce/proxy/deadletters/letter"
 	"rabbitonce/proxy/output"
@@ -22,10 +22,26 @@ import (
 type selection struct {
 	queue    *queue
 	selector letter.Selector
+	ticks    ticks // of the list that the request comes from
 }
 
 // requestedSelection reads a selection from the parameters that [selection.parameters] returns, and from "name".
+// If the request is from the form with check boxes, it selects the ticked dead letters.
 func (c *Console) requestedSelection(r *http.Request) (selection, error) {
+	selected, err := c.requestedList(r)
+	if err != nil || !r.Form.Has("ticked") {
+		return selected, err
+	}
+
+	if len(selected.ticks) == 0 {
+		return selection{}, output.Usagef("no dead letter is ticked: go back and tick at least one")
+	}
+	selected.selector.Names = letter.Names(selected.ticks)
+	return selected, nil
+}
+
+// requestedList is like requestedSelection, but ticks select nothing.
+func (c *Console) requestedList(r *http.Request) (selection, error) {
 	q, err := c.requestedQueue(r)
 	if err != nil {
 		return selection{}, err
@@ -43,19 +59,15 @@ func (c *Console) requestedSelection(r *http.Request) (selection, error) {
 		}
 	}
 
-	// The form with check boxes sends "ticked". If no box is ticked, the empty selector would select everything.
-	if r.Form.Has("ticked") && selector.Names == nil {
-		return selection{}, output.Usagef("no dead letter is ticked: go back and tick at least one")
-	}
-
-	return selection{queue: q, selector: selector}, nil
+	ticked, err := requestedTicks(r)
+	return selection{queue: q, selector: selector, ticks: ticked}, err
 }
 
 // parameters returns the selection without its names, as alternating names and values for a URL or a form.
 func (s selection) parameters() []string {
 	var until string
 	if !s.selector.Until.IsZero() {
-		until = s.selector.Until.UTC().Format(time.RFC3339)
+		until = output.FormatMoment(s.selector.Until)
 	}
 
 	return []string{
@@ -69,6 +81,11 @@ func (s selection) parameters() []string {
 		"routing-key", letter.JoinList(s.selector.Events.RoutingKeys),
 		"type", letter.JoinList(s.selector.Events.Types),
 	}
+}
+
+// otherReasons returns the reasons that s does not name.
+func (s selection) otherReasons() []string {
+	return slices.DeleteFunc(republish.RedriveReasons(), func(reason string) bool { return slices.Contains(s.selector.Reasons, reason) })
 }
 
 func (s selection) statuses() string {
@@ -97,6 +114,8 @@ func (s selection) describe() string {
 	var with []string
 	if s.hasUnknownOutcome() {
 		with = append(with, "an unknown outcome")
+	} else if others := s.otherReasons(); 0 < len(others) && len(others) < len(s.selector.Reasons) {
+		with = append(with, "a reason other than "+strings.Join(others, " or "))
 	} else if len(s.selector.Reasons) > 0 {
 		with = append(with, "the reason "+strings.Join(s.selector.Reasons, " or "))
 	}

@@ -12,8 +12,8 @@ import (
 // deadLetterTable lists dead letters of one queue. It has explicit ARIA roles, because browsers drop a table's semantics
 // when the phone layout changes its display.
 type deadLetterTable struct {
-	queue      *queue
-	checkBoxes bool // each row can be ticked
+	queue *queue
+	ticks ticks // if nil, the rows cannot be ticked
 }
 
 // render returns the table, or nil if there are no rows.
@@ -35,22 +35,21 @@ func columnHeader(name string) g.Node {
 
 // row shows one dead letter, with a link to its own page.
 func (t deadLetterTable) row(dead deadletters.Summary) g.Node {
+	const twoLines = 130 // bytes; the style sheet cuts a longer start, if the row can be expanded
+	isPartial := dead.Excerpt.IsPartial || len(dead.Excerpt.BodyStart) > twoLines
+
 	return h.Tr(h.Role("row"),
 		h.Th(h.Scope("row"), h.Role("rowheader"),
-			h.Div(h.Class("id"), g.If(t.checkBoxes, checkBox(dead)), t.queue.deadLetterLink(dead), copiesNote(dead)),
+			h.Div(h.Class("id"), g.If(t.ticks != nil, t.ticks.checkBox(dead)), t.queue.deadLetterLink(dead), copiesNote(dead)),
 			h.P(h.Class("detail"), t.queue.eventOf(dead)),
 		),
 		h.Td(h.Role("cell"), t.queue.tags(dead)),
-		h.Td(h.Role("cell"), h.Class("answer"), g.Text(dead.Cause), excerptLines(dead.Excerpt)),
+		h.Td(h.Role("cell"), h.Class("answer"), g.Text(dead.Cause), excerptLines(dead.Excerpt), g.If(isPartial, t.queue.wholeBody(dead))),
 		h.Td(h.Role("cell"), h.Class("time"), g.Text(formatTime(dead.DeadAt))),
 	)
 }
 
 func listedID(dead deadletters.Summary) string { return output.DisplayID(output.ListedID(dead.ID)) }
-
-func checkBox(dead deadletters.Summary) g.Node {
-	return h.Input(h.Type("checkbox"), h.Name("name"), h.Value(dead.Name.String()), h.Aria("label", "Tick "+listedID(dead)))
-}
 
 // deadLetterLink shows the ID of a dead letter as a link to its page.
 func (q *queue) deadLetterLink(dead deadletters.Summary) g.Node {
@@ -75,4 +74,12 @@ func excerptLines(excerpt letter.Excerpt) g.Node {
 		g.If(excerpt.Match != "", match),
 		g.If(excerpt.BodyStart != "", h.P(h.Class("excerpt"), g.Text(excerpt.BodyStart))),
 	}
+}
+
+// wholeBody expands a row. The script loads the body only then, because a list must not hold all bodies in memory.
+func (q *queue) wholeBody(dead deadletters.Summary) g.Node {
+	return h.Details(h.Class("whole"), h.Data("body", q.deadLetterURL("body-text", dead.Name)),
+		h.Summary(h.Aria("label", "Whole body: "+listedID(dead)), g.Text("Whole body")),
+		h.Pre(h.TabIndex("0"), h.A(h.Href(q.deadLetterURL("letter", dead.Name)), g.Text("Open the dead letter"))),
+	)
 }

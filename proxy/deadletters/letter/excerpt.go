@@ -17,10 +17,14 @@ const (
 	longExcerpt  = 800 // of an unknown outcome, whose work the operator must look for in the service
 )
 
+// cutMark stands where a text was cut.
+const cutMark = "…"
+
 // Excerpt is what a list shows of a dead letter's content. Its texts have no line breaks.
 type Excerpt struct {
 	Before, Match, After string // the match of a search with the text around it, if there is one
 	BodyStart            string // "" if the match is in the body, or the body is binary
+	IsPartial            bool   // the body has more text than this
 }
 
 // ExcerptOf returns the start of the body, or the first match of searchText, which may be "". If the match is outside
@@ -36,7 +40,9 @@ func ExcerptOf(dead republish.DeadLetter, searchText string) Excerpt {
 		term := newSearchTerm(searchText)
 		match, partOfBody := term.searchBody(Original(dead))
 		if match == Selected {
-			return term.excerpt(length, partOfBody)
+			excerpt = term.excerpt(length, partOfBody)
+			excerpt.IsPartial = strings.HasPrefix(excerpt.Before, cutMark) || strings.HasSuffix(excerpt.After, cutMark)
+			return excerpt
 		}
 		excerpt = term.excerpt(length, searchedFields(dead)...)
 	}
@@ -44,6 +50,7 @@ func ExcerptOf(dead republish.DeadLetter, searchText string) Excerpt {
 	start := firstBytes(unpack(Original(dead)).Content, length+utf8.UTFMax) // the last character may be incomplete
 	if isText := !slices.Contains(start, 0); isText {
 		excerpt.BodyStart = readableLetters(firstBytesOnOneLine(repairUTF8(string(start)), length))
+		excerpt.IsPartial = strings.HasSuffix(excerpt.BodyStart, cutMark)
 	}
 	return excerpt
 }
@@ -94,14 +101,14 @@ func (t searchTerm) excerpt(length int, texts ...string) Excerpt {
 
 func firstBytesOnOneLine(text string, n int) string {
 	if len(text) > n {
-		text = text[:n] + "…"
+		text = text[:n] + cutMark
 	}
 	return onOneLine(text)
 }
 
 func lastBytesOnOneLine(text string, n int) string {
 	if len(text) > n {
-		text = "…" + text[len(text)-n:]
+		text = cutMark + text[len(text)-n:]
 	}
 	return onOneLine(text)
 }

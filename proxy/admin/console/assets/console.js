@@ -53,11 +53,45 @@ function followExport(step) {
   });
 }
 
-function countTicks(label) {
-  const form = label.closest("form");
-  const update = () => { label.textContent = form.querySelectorAll(":checked").length + " ticked"; };
+// The address always has the ticks, so that they outlast a reload, and a row that moves to another page keeps its own.
+function followTicks(bar) {
+  const form = bar.closest("form"), boxes = [...form.querySelectorAll("[type=checkbox]")];
+  const elsewhere = bar.querySelector("[name=ticks]")?.value.split(".") ?? [];
+  const ticked = () => [...elsewhere, ...boxes.filter(box => box.checked).map(box => box.name.replace("tick-", ""))];
+  const withTicks = address => {
+    const url = new URL(address);
+    for (const name of [...url.searchParams.keys()]) if (name.startsWith("tick")) url.searchParams.delete(name);
+    if (ticked().length) url.searchParams.set("ticks", ticked().join("."));
+    return url;
+  };
+  const update = () => {
+    byID("ticked").textContent = ticked().length + " ticked" + (elsewhere.length ? ", " + elsewhere.length + " not on this page" : "");
+    history.replaceState(null, "", withTicks(location));
+  };
   form.addEventListener("change", update);
   addEventListener("pageshow", update);
+  for (const link of document.querySelectorAll("[data-keeps-ticks]")) {
+    link.addEventListener("click", () => { link.href = withTicks(link.href); });
+  }
+  byID("tick-all").addEventListener("click", event => {
+    event.preventDefault();
+    for (const box of boxes) box.checked = true;
+    update();
+  });
+  bar.querySelector(".key").hidden = false;
+}
+
+async function loadWholeBody(details) {
+  if (!details.open || details.classList.contains("loaded")) return;
+  const text = details.querySelector("pre");
+  text.textContent = "Reading…";
+  try {
+    const answer = await fetch(details.dataset.body);
+    text.textContent = answer.ok ? await answer.text() : "It could not be read. The dead letter's own page says why.";
+    details.classList.toggle("loaded", answer.ok);
+  } catch {
+    text.textContent = gone;
+  }
 }
 
 addEventListener("keydown", event => {
@@ -66,6 +100,8 @@ addEventListener("keydown", event => {
     event.preventDefault();
     byID("search").focus();
     byID("search").select();
+  } else if (event.key.toLowerCase() === "a" && !typing && !modified && !event.altKey) {
+    byID("actions")?.querySelector("button").focus();
   } else if (event.key === "Enter" && modified && event.target.matches("textarea")) {
     event.target.form.requestSubmit();
   }
@@ -73,7 +109,8 @@ addEventListener("keydown", event => {
 
 byID("editor")?.addEventListener("toggle", event => event.target.open && event.target.querySelector("textarea")?.focus());
 if (byID("export")) followExport(byID("export"));
-if (byID("ticked")) countTicks(byID("ticked"));
+if (byID("actions")) followTicks(byID("actions"));
+for (const details of document.querySelectorAll(".whole")) details.addEventListener("toggle", () => loadWholeBody(details));
 if (byID("task")) {
   followTask(byID("task"));
 } else if (!location.search.includes("token=")) { // a reload does not repeat the last outcome

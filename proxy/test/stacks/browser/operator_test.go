@@ -95,6 +95,12 @@ func (o *operator) visit(path string) {
 	o.leave(func() { o.browser.must(o.T, "Page.navigate", map[string]any{"url": o.url + path}, nil) })
 }
 
+// back presses the browser's Back button.
+func (o *operator) back() {
+	o.Helper()
+	o.leave(func() { o.holds("history.back()") })
+}
+
 // press presses Tab, Enter, Space or a character. The modifier 2 is Ctrl.
 func (o *operator) press(key string, modifiers int) {
 	o.Helper()
