@@ -28,6 +28,8 @@ type actionResult struct {
 	draft   *draft // set if an edit was not sent
 
 	outcomes []link // set if messages were sent, or may have been
+	missing  []link // to the outcomes of dead letters that were not in the queue
+	undo     string // a command
 }
 
 // hasSent reports whether messages were sent, or may have been. r may be nil.
@@ -51,20 +53,20 @@ func (c *Console) startPlan(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 
-	// Discard only what was exported, unless the operator has chosen to do without an export.
-	selected := p.selected
-	if p.action == discardAction && !r.PostForm.Has("unsaved") {
+	// Remove only what was exported, unless the operator has chosen to do without an export.
+	target := export{Selection: p.selected}
+	if p.needsExport() && !r.PostForm.Has("unsaved") {
 		if p.exported.Count == 0 {
-			return output.RefusedError{Text: "nothing was discarded: " +
-				"go back and download the export first, or tick “Discard without an export”"}
+			return output.RefusedError{Text: "nothing was changed: " +
+				"go back and download the export first, or tick “" + p.action.label + " without an export”"}
 		}
-		selected = p.exported
+		target = p.exported
 	}
 
 	run := func(ctx context.Context, onProgress deadletters.ProgressFunc) *actionResult {
-		return p.execute(ctx, selected, rate, onProgress)
+		return p.execute(ctx, target, rate, onProgress)
 	}
-	return c.startAction(w, r, withCount(p.action.progressTitle, selected.Count), run)
+	return c.startAction(w, r, withCount(p.action.progressTitle, target.Count), run)
 }
 
 // pageField makes a form differ from the same form on another page. See startAction.
@@ -138,9 +140,20 @@ func (r *actionResult) banner() g.Node {
 	for _, outcome := range r.outcomes {
 		paragraphs = append(paragraphs, h.P(h.A(h.Href(outcome.address), g.Text(outcome.text))))
 	}
+	paragraphs = append(paragraphs, missingList(r.missing), undoStep(r.undo))
 	if problem != "" { // last, because the notes say what to do
 		paragraphs = append(paragraphs, h.P(h.Class("lines"), g.Text(output.Sentence(problem))))
 	}
 
 	return h.Section(h.Class("outcome "+resultMark.class), h.Role("status"), resultMark.icon(), h.Div(paragraphs))
+}
+
+// missingList names the dead letters that an action did not find, as when another operator was quicker.
+func missingList(links []link) g.Node {
+	item := func(outcome link) g.Node { return h.Li(h.A(h.Href(outcome.address), g.Text(outcome.text))) }
+
+	return g.If(len(links) > 0, g.Group{
+		h.P(g.Text("These were no longer in the queue, so this action has not touched them. Open each to see what became of it:")),
+		h.Ul(h.Class("values"), g.Map(links, item)),
+	})
 }

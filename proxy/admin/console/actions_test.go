@@ -80,7 +80,7 @@ func TestAnUnknownOutcomeIsNotCorrectedButMarkedAsDone(t *testing.T) {
 		page := v.open(groups.link("a")).wants(200, "It cannot be corrected", "Record of", "If it is there, mark the message as done.")
 		must.Omit(t, page.text, "<textarea")
 		v.open(page.link("Retry")).wants(200, "The outcome of 1 message is unknown")
-		v.settle(v.post("/act", "plan", v.open(page.link("Mark as done")).field("plan"))).wants(200, "Marked 1 dead letter as done")
+		v.settle(v.post("/act", "plan", v.open(page.link("Mark as done")).field("plan"), "unsaved", "1")).wants(200, "Marked 1 dead letter as done")
 		w.Publish("a")
 		time.Sleep(time.Minute)
 		w.WantRequests("a #1 unanswered")
@@ -132,7 +132,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		v.open("/letter?queue=orders&name=000000000000").wants(404, "already handled")
 		v.open("/act").wants(405)
 		v.post("/act", "plan", "old").wants(404, "nothing was changed")
-		v.post("/edit?queue=orders&name=000000000000", "body", strings.Repeat("x", console.MaxRequestBytes)).wants(400, "2 MiB")
+		v.post("/edit?queue=orders&name=000000000000", "body", strings.Repeat("x", console.MaxRequestBytes)).wants(400, "4 MiB")
 		w.WantDeadLetters("a rejected")
 	})
 }
@@ -162,5 +162,21 @@ func TestADeadLetterThatTheSearchDidNotFindIsCorrectedAfterAConfirmation(t *test
 		w.WantRequests("a #1 503", "a #2 flagged 400", "a #1 flagged 204")
 		w.Want("the last body", w.Requests("a")[2].Body, "corrected")
 		w.WantFinished()
+	})
+}
+
+func TestAnActionNamesWhatAnotherOperatorHasHandled(t *testing.T) {
+	world.Run(t, defaultPolicy, func(t *testing.T, w *world.World) {
+		w.Start("replica")
+		loseAnswers(w, "K-1", "K-2")
+		v := visit(t, w)
+		list := v.open(ordersPage + "&reason=unknown-outcome")
+
+		retry := v.open("/confirm?queue=orders&do=retry&ticked=1&ticks="+list.field("ticks")).wants(200, "Retry 2")
+		v.settle(v.post("/act", "plan", v.open(list.labelled("Mark as done: of-K-1")).field("plan"), "unsaved", "1"))
+
+		result := v.settle(v.post("/act", "plan", retry.field("plan"))).wants(200, "Retried 1 dead letter", "no longer in the queue")
+		must.Omit(t, result.text, ">of-K-2<")
+		v.open(result.link("of-K-1")).wants(200, "of-K-1 is not a dead letter", "<dd>done</dd>")
 	})
 }

@@ -2,9 +2,7 @@ package console
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
-	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -30,12 +28,12 @@ type confirmPage struct {
 	fromPage  string // the number of that page in its list; may be ""
 
 	// Set by Console.createPlan.
-	planID   string
+	plan     *plan // nil if count is 0
 	count    int
 	refused  int      // selected, but left out of the plan
 	cautions []string // what the action would refuse, repeat or risk; may include empty texts
 	scan     deadletters.Scan
-	listed   []deadletters.Summary // the plan's; nil if they are too many, or the queue is too long for another pass
+	listed   []deadletters.Summary // nil unless the page lists more than the sample
 	sample   deadletters.Sample
 	overview deadletters.Overview // zero if the sample has all, or the queue is too long for another pass
 }
@@ -77,7 +75,6 @@ func (c *Console) createPlan(ctx context.Context, page *confirmPage, onProgress 
 		return err
 	}
 
-	page.planID = rand.Text()
 	page.count = selected.Count
 	page.scan = scan
 
@@ -91,14 +88,8 @@ func (c *Console) createPlan(ctx context.Context, page *confirmPage, onProgress 
 		return err
 	}
 
-	c.plans.add(&plan{
-		id:       page.planID,
-		action:   page.action,
-		queue:    page.queue,
-		selected: selected,
-		ids:      idsOf(slices.Concat(page.listed, page.sample.Examples)),
-		listURL:  page.listURL("", page.ticks.without(selected.Names)),
-	})
+	page.plan = newPlan(page.action, page.queue, selected, page.listURL("", page.ticks.without(selected.Names)))
+	c.plans.add(page.plan)
 	return nil
 }
 
@@ -119,8 +110,8 @@ func (p *confirmPage) readContents(ctx context.Context, names letter.Names, onPr
 		return err
 	}
 
-	isShort := p.scan.Read <= maxForSecondPass
-	if p.listsEach() || isShort && p.action == retryAction { // the outcome of a retry is found by the IDs
+	isJudgedOneByOne := p.selector.Names != nil || p.action == doneAction
+	if isJudgedOneByOne {
 		const offset = 0
 		listing, err := p.queue.deadLetters.List(ctx, planned, offset, maxListed, onProgress)
 		if err != nil {
@@ -129,32 +120,18 @@ func (p *confirmPage) readContents(ctx context.Context, names letter.Names, onPr
 		p.listed = listing.DeadLetters
 	}
 
-	if isShort {
+	if p.scan.Read <= maxForSecondPass {
 		p.overview, err = p.queue.deadLetters.Groups(ctx, planned, onProgress)
 	}
 	return err
 }
 
-// listsEach reports whether the operator has judged each dead letter, and so must see each again.
-func (p *confirmPage) listsEach() bool { return p.selector.Names != nil || p.action == doneAction }
-
 // shown returns the dead letters that the page lists.
 func (p *confirmPage) shown() []deadletters.Summary {
-	if p.listsEach() && p.listed != nil {
+	if p.listed != nil {
 		return p.listed
 	}
 	return p.sample.Examples
-}
-
-// idsOf returns the message ID of each dead letter that has one.
-func idsOf(deadLetters []deadletters.Summary) map[letter.Name]string {
-	ids := map[letter.Name]string{}
-	for _, dead := range deadLetters {
-		if dead.ID != "" {
-			ids[dead.Name] = dead.ID
-		}
-	}
-	return ids
 }
 
 // backURL returns the list as the operator has left it.
@@ -187,12 +164,17 @@ func (p *confirmPage) readSelection(
 
 	preview, scan, err := p.queue.deadLetters.PreviewDone(ctx, selector, onProgress)
 	p.refused = preview.Refused.Count
-	p.cautions = preview.Refusals
-	if unexplained := p.refused - len(preview.Refusals); unexplained > 0 {
-		p.cautions = append(p.cautions, output.Number(unexplained)+" more cannot be marked as done")
-	}
-
+	p.cautions = refusalsOf(preview)
 	return preview.Accepted, scan, err
+}
+
+// refusalsOf says which dead letters cannot be marked as done, and why.
+func refusalsOf(preview deadletters.DonePreview) []string {
+	unexplained := preview.Refused.Count - len(preview.Refusals)
+	if unexplained == 0 {
+		return preview.Refusals
+	}
+	return append(preview.Refusals, output.Number(unexplained)+" more cannot be marked as done")
 }
 
 // screen shows the question with its warnings, or says that no dead letter is left to act on.
@@ -227,15 +209,16 @@ func (p *confirmPage) screen(*actionResult) screen {
 		return content
 	}
 
+	form := h.Div(h.Class("card"), p.plan.form(button(p.backURL(), "Cancel")))
 	isLong := len(p.shown()) > len(p.sample.Examples) // the keyboard need not pass every row
 
 	content.title = withCount(p.action.confirmTitle, p.count) + "?"
 	content.body = g.Group{
-		heading(markQuestion, content.title, g.Text(p.action.effect.WithEnvFile(p.queue.envFile).String())),
+		heading(markQuestion, content.title, g.Text(p.plan.effect())),
 		p.warnings(),
-		g.If(isLong, p.form()),
+		g.If(isLong, form),
 		p.contents(),
-		g.If(!isLong, p.form()),
+		g.If(!isLong, form),
 	}
 	return content
 }
@@ -282,46 +265,4 @@ func (p *confirmPage) warnings() g.Node {
 		g.Map(p.cautions, warningBox),
 		g.If(p.selector.Text != "", matchedValues(p.sample)),
 	}
-}
-
-// form returns the form that starts the plan, with the options of its action.
-func (p *confirmPage) form() g.Node {
-	buttonClass := "primary"
-	if p.action == discardAction {
-		buttonClass = "danger"
-	}
-
-	return h.Form(h.Class("card"), h.Method("post"), h.Action("act"),
-		hiddenFields("plan", p.planID),
-		g.If(p.action == retryAction && p.count > 1, rateField(p.queue.deadLetters.DefaultRate())),
-		g.If(p.action == discardAction, p.exportStep()),
-		buttonRow(
-			h.Button(h.ID("confirm"), h.Class(buttonClass), g.Text(withCount(p.action.confirmTitle, p.count))),
-			button(p.backURL(), "Cancel"),
-		),
-	)
-}
-
-// rateField asks how many dead letters to retry per second.
-func rateField(rate float64) g.Node {
-	return h.P(h.Label(
-		g.Text("At most "),
-		h.Input(h.Type("number"), h.Name("rate"), h.Value(fmt.Sprint(rate)), h.Step("any"), h.Min("0"), h.Max("100000"), h.Required()),
-		g.Text(" per second"),
-	))
-}
-
-// exportStep offers to download the dead letters before they are discarded, or to do without a copy.
-func (p *confirmPage) exportStep() g.Node {
-	return h.Div(h.ID("export"), h.Data("plan", p.planID),
-		ignoreEnter(),
-		buttonRow(
-			primaryButton(withQuery("export", "plan", p.planID), "Download the export"),
-			h.Small(h.Role("status"), g.Text("First save a copy, with every byte and header.")),
-		),
-		h.P(h.Label(
-			h.Input(h.Type("checkbox"), h.Name("unsaved"), h.Value("1")),
-			g.Text(" Discard without an export"),
-		)),
-	)
 }

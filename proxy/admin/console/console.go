@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,7 +35,7 @@ type Options struct {
 
 	Process *adminclient.Process // if nil, retries are counted but not listed
 
-	SaveOriginals bool // before an edit, try to export the dead letter to the current folder
+	SaveOriginals bool // before an edit or a “Mark as done”, export the dead letters to the current folder
 }
 
 // Console serves the web pages for the dead letters of some queues.
@@ -45,6 +46,8 @@ type Console struct {
 	store  *dedup.Store
 	tasks  taskRunner
 	plans  planStore
+
+	comparisons comparisonStore
 
 	process *adminclient.Process
 
@@ -58,6 +61,7 @@ type queue struct {
 	openErr     error              // why the dead letters cannot be located
 	envFile     string             // for the commands that pages show
 
+	log           *slog.Logger
 	saveOriginals bool
 	unconfirmed   unconfirmedSends
 }
@@ -80,6 +84,7 @@ func New(cfg *config.Config, options Options) *Console {
 		})
 		c.queues = append(c.queues, &queue{
 			Queue: settings, deadLetters: deadLetters, openErr: err, envFile: cfg.EnvFile, saveOriginals: options.SaveOriginals,
+			log: cmp.Or(options.Log, slog.New(slog.DiscardHandler)),
 		})
 	}
 

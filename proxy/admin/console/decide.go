@@ -24,7 +24,11 @@ func (s selection) unknownOutcomesNotice(count int) g.Node {
 	}
 
 	text := "The outcome of " + output.Plural(count, "message") + " is unknown: the service may have done the work."
-	return noticeWithButton(text, primaryButton(s.withUnknownOutcome().url("queue"), "Decide about each"))
+	decideURL := s.withUnknownOutcome().url("queue")
+	if count == 1 {
+		return noticeWithButton(text, primaryButton(decideURL, "Decide about each"))
+	}
+	return noticeWithButton(text, buttonRow(s.compareButton(), button(decideURL, "Decide about each")))
 }
 
 // actionForFinishedWork returns the action that removes a dead letter whose work the service has done.
@@ -35,15 +39,16 @@ func (q *queue) actionForFinishedWork() bulkAction {
 	return discardAction
 }
 
-// howToDecide gives the advice that the commands print.
-func (q *queue) howToDecide() g.Node {
+// howToDecide gives the advice that the commands print, for a list of count dead letters.
+func (s selection) howToDecide(count int) g.Node {
 	return h.Section(h.Class("notice warning"),
 		h.P(g.Text(failure.LookInTheService)),
 		h.Ul(
-			h.Li(g.Text("If the work is there: "), h.B(g.Text(q.actionForFinishedWork().label))),
+			h.Li(g.Text("If the work is there: "), h.B(g.Text(s.queue.actionForFinishedWork().label))),
 			h.Li(g.Text("If it is missing: "), h.B(g.Text("Retry"))),
 			h.Li(g.Text("If you cannot tell, leave the dead letter here.")),
 		),
+		g.If(count > 1, buttonRow(s.compareButton(), h.Small(g.Text("One query can settle them all.")))),
 	)
 }
 
@@ -73,7 +78,7 @@ func (s selection) decisionRow(dead deadletters.Summary) g.Node {
 func (s selection) leftOutNotice(leftOut letter.LeftOut) g.Node {
 	next := button(s.withUnknownOutcome().url("queue"), "Decide about each")
 
-	isUnknown := leftOut.Doubt == letter.DoubtUnknownOutcome || leftOut.Doubt == letter.DoubtSharedID
+	isUnknown := slices.Contains([]letter.Doubt{letter.DoubtUnknownOutcome, letter.DoubtSharedID, letter.DoubtRecent}, leftOut.Doubt)
 	if !isUnknown {
 		label := "List them"
 		if s.queue.Ordering.Enabled() && leftOut.Doubt != letter.DoubtOld { // only one retry of all keeps their order

@@ -5,8 +5,8 @@
 // task is quick is answered at once. Otherwise the same URL shows the progress first (reading.go, progress.go).
 //
 // An action on several dead letters has two steps: confirm.go saves their names in a plan and shows their number, and
-// actions.go acts on exactly those names. Every page works without its script, which only adds live progress and
-// keyboard shortcuts.
+// actions.go acts on exactly those names. comparison.go leads to two such plans, from the answer of the application's
+// database. Every page works without its script, which only adds live progress and shortcuts.
 //
 // Text from a dead letter is untrusted. It reaches a page only through g.Text or an attribute, and invisible characters
 // are shown as escapes.

@@ -19,6 +19,8 @@ const stallTimeout = time.Minute
 
 var unsafeInFileName = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
 
+func safeFileName(name string) string { return unsafeInFileName.ReplaceAllString(name, "_") }
+
 // attachment is a response that a browser saves as a file and never displays.
 type attachment struct {
 	response http.ResponseWriter
@@ -31,8 +33,7 @@ func (a *attachment) Write(p []byte) (int, error) {
 	if !a.begun {
 		a.begun = true
 
-		safeName := unsafeInFileName.ReplaceAllString(a.fileName, "_")
-		disposition := mime.FormatMediaType("attachment", map[string]string{"filename": safeName})
+		disposition := mime.FormatMediaType("attachment", map[string]string{"filename": safeFileName(a.fileName)})
 		a.response.Header().Set("Content-Type", "application/octet-stream")
 		a.response.Header().Set("Content-Disposition", disposition)
 	}
@@ -96,7 +97,7 @@ func (c *Console) sendExport(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// sendPlanExport downloads the dead letters of a plan. After a complete download, the plan may discard them.
+// sendPlanExport downloads the dead letters of a plan. After a complete download, the plan may remove them.
 func (c *Console) sendPlanExport(w http.ResponseWriter, r *http.Request) error {
 	p, err := c.plans.byID(r.Form.Get("plan"))
 	if err != nil {
@@ -117,7 +118,7 @@ func (c *Console) sendPlanExport(w http.ResponseWriter, r *http.Request) error {
 // or if another reader may hold some of the selected dead letters.
 func (c *Console) downloadExport(
 	w http.ResponseWriter, r *http.Request, selected selection,
-) (exported deadletters.Selection, err error) {
+) (exported export, err error) {
 	write := func(ctx context.Context, file io.Writer, onProgress deadletters.ProgressFunc) error {
 		written, scan, err := selected.queue.deadLetters.Export(ctx, selected.selector, file, onProgress)
 		if err != nil {
@@ -134,12 +135,12 @@ func (c *Console) downloadExport(
 			return output.NotFoundError{Text: "there is nothing to export: these dead letters are gone"}
 		}
 
-		exported = written
+		exported.Selection = written
 		return http.NewResponseController(w).Flush()
 	}
 
-	fileName := selected.queue.Name + "-dead-letters-" + time.Now().UTC().Format("20060102-150405") + ".jsonl"
-	err = c.download(w, r, selected.queue, fileName, write)
+	exported.fileName = safeFileName(selected.queue.Name + "-dead-letters-" + time.Now().UTC().Format("20060102-150405") + ".jsonl")
+	err = c.download(w, r, selected.queue, exported.fileName, write)
 	return exported, err
 }
 

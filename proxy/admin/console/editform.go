@@ -139,17 +139,7 @@ func (p *deadLetterPage) risksCheckBox() g.Node {
 
 // editCommand returns the command line that replaces the body of a dead letter with a file.
 func (q *queue) editCommand(name letter.Name) string {
-	options := []string{"--file", "FILE"}
-
-	from := q.deadLetters.DeadLetterQueue()
-	if from != q.DeadLetterQueue { // the console does not read the configured queue
-		options = append(options, "--from", from)
-	}
-	if q.envFile != "" {
-		options = append(options, "--env-file", q.envFile)
-	}
-
-	return output.Command("dead-letters edit", []string{q.Name, name.String()}, options...)
+	return q.command("dead-letters edit", name.String(), "--file", "FILE")
 }
 
 // startEdit sends the corrected message from the editor's form. If that fails, the browser returns to the editor.

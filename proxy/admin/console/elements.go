@@ -76,7 +76,7 @@ func buttonRow(children ...g.Node) g.Node {
 // ignoreEnter, as the first button of a form, keeps Enter on a check box from choosing an action. Enter presses that
 // button, whose method does nothing outside a dialog.
 func ignoreEnter() g.Node {
-	return h.Button(h.Class("ignored"), h.FormMethod("dialog"), h.FormNoValidate(), g.Attr("hidden"))
+	return h.Button(h.FormMethod("dialog"), h.FormNoValidate(), g.Attr("hidden"))
 }
 
 // hiddenFields returns hidden form fields for alternating names and values. It leaves out empty values.

@@ -15,6 +15,7 @@ const (
 	PageSize         = pageSize
 	MaxForSecondPass = maxForSecondPass
 	MaxRequestBytes  = maxRequestBytes
+	MaxPastedBytes   = maxPastedBytes
 )
 
 func RetriedText(count int) string { return withCount(retryAction.resultTitle, count) }

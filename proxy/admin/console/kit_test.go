@@ -44,6 +44,7 @@ type response struct {
 	code   int
 	header http.Header
 	text   string
+	raw    []byte
 }
 
 // send follows redirects, but not the refresh of a progress page. With form, it is a POST.
@@ -60,7 +61,7 @@ func (v visitor) send(address string, form url.Values) response {
 	if recorder.Code == http.StatusSeeOther {
 		return v.send(recorder.Header().Get("Location"), nil)
 	}
-	return response{v.t, recorder.Code, recorder.Header(), html.UnescapeString(recorder.Body.String())}
+	return response{v.t, recorder.Code, recorder.Header(), html.UnescapeString(recorder.Body.String()), recorder.Body.Bytes()}
 }
 
 // settle follows progress pages to their result.

@@ -23,6 +23,7 @@ type screen struct {
 	searchText  string    // the text in the search box
 	statusCode  int       // 0 means 200
 	refreshTo   string    // where a browser without the script goes next
+	movedTo     string    // if set, a read shows nothing, and leads to this page
 
 	// For a page that shows the result of a read.
 	readAt  time.Time

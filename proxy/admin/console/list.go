@@ -176,7 +176,7 @@ func (p *listPage) screen(lastAction *actionResult) screen {
 		p.byStatus.notice(),
 		p.succeededNotice(),
 		g.If(len(p.selection.selector.IDs) > 0, p.unconfirmedWarning()),
-		g.If(p.isForDeciding() && p.succeeded < p.total, p.selection.queue.howToDecide()),
+		g.If(p.isForDeciding() && p.succeeded < p.total, p.selection.howToDecide(p.undecided)),
 		g.If(!p.isForDeciding(), p.selection.unknownOutcomesNotice(p.undecided)),
 		p.records.cards(),
 		p.retries.searchSection(),

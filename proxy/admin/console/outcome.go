@@ -3,7 +3,6 @@ package console
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 
@@ -30,14 +29,13 @@ type outcomePage struct {
 // showOutcome looks for the dead letters and the records of a plan's messages.
 func (c *Console) showOutcome(w http.ResponseWriter, r *http.Request) error {
 	p, err := c.plans.byID(r.Form.Get("plan"))
-	if err != nil || !p.knowsAllIDs() {
+	if err != nil || p.messageIDs() == nil {
 		return output.NotFoundError{Text: "the console does not know these messages any more: search for each ID"}
 	}
 
 	page := &outcomePage{queue: p.queue}
 	read := func(ctx context.Context, onProgress deadletters.ProgressFunc) (view, error) {
-		ids := slices.Compact(slices.Sorted(maps.Values(p.ids)))
-		return page.screen, c.readOutcomes(ctx, page, ids, onProgress)
+		return page.screen, c.readOutcomes(ctx, page, p.messageIDs(), onProgress)
 	}
 	return c.readAndShow(w, r, "Looking for the outcomes", read)
 }

@@ -2,8 +2,8 @@ package console
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 
@@ -90,39 +90,53 @@ type plan struct {
 	action   bulkAction
 	queue    *queue
 	selected deadletters.Selection
-	ids      map[letter.Name]string // the message IDs, of those that have one and were read for the confirmation
-	listURL  string                 // where the operator goes on afterwards
+	nextURL  string // where the operator goes on afterwards
 
-	mu       sync.Mutex            // guards exported
-	exported deadletters.Selection // what the last complete download contained; empty before the first
+	mu       sync.Mutex // guards exported
+	exported export     // the last complete download; empty before the first
 }
 
-func (p *plan) setExported(selected deadletters.Selection) {
+// export is a file that the operator has downloaded.
+type export struct {
+	deadletters.Selection
+	fileName string
+}
+
+func newPlan(action bulkAction, q *queue, selected deadletters.Selection, nextURL string) *plan {
+	return &plan{id: rand.Text(), action: action, queue: q, selected: selected, nextURL: nextURL}
+}
+
+// savesBackup reports whether the console itself saves the dead letters before it removes them.
+func (p *plan) savesBackup() bool { return p.action == doneAction && p.queue.saveOriginals }
+
+// needsExport reports whether the operator must first download the dead letters, or decline to.
+func (p *plan) needsExport() bool { return p.action != retryAction && !p.savesBackup() }
+
+func (p *plan) setExported(exported export) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	p.exported = selected
+	p.exported = exported
 }
 
-// execute applies the plan's action to selected: all of the plan's, or for a discard only the exported ones.
+// execute applies the plan's action to target: all of the plan's dead letters, or only the exported ones.
 // rate is in dead letters per second, and only a retry uses it.
-func (p *plan) execute(
-	ctx context.Context, selected deadletters.Selection, rate float64, onProgress deadletters.ProgressFunc,
-) *actionResult {
+func (p *plan) execute(ctx context.Context, target export, rate float64, onProgress deadletters.ProgressFunc) *actionResult {
 	var result deadletters.Result
+	var undo string
 	var err error
 	switch p.action {
 	case retryAction:
-		result, err = p.queue.deadLetters.Retry(ctx, selected.Names, rate, onProgress)
+		result, err = p.queue.deadLetters.Retry(ctx, target.Names, rate, onProgress)
 	case doneAction:
-		result, err = p.queue.deadLetters.MarkDone(ctx, selected.Names, nil /* no backup */, onProgress)
+		result, undo, err = p.markDone(ctx, target.Names, target.fileName, onProgress)
 	case discardAction:
 		var noBackup deadletters.Backup // the operator has downloaded an export, or has declined to
-		result, err = p.queue.deadLetters.Discard(ctx, selected.Names, noBackup, onProgress)
+		result, err = p.queue.deadLetters.Discard(ctx, target.Names, noBackup, onProgress)
 	}
 
 	notes := result.Notes
-	if untouched := p.selected.Count - selected.Count; untouched > 0 {
+	if untouched := p.selected.Count - target.Count; untouched > 0 {
 		notes = append(notes, output.Number(untouched)+" were not in the export, and were not touched")
 	}
 
@@ -136,19 +150,48 @@ func (p *plan) execute(
 		title:    resultTitle(p.action, result),
 		notes:    notes,
 		err:      err,
-		nextURL:  p.listURL,
+		nextURL:  p.nextURL,
 		outcomes: outcomes,
+		missing:  p.linksTo(result.Missing),
+		undo:     undo,
 	}
 }
 
-func (p *plan) knowsAllIDs() bool { return len(p.ids) == len(p.selected.Names) }
+// linksTo leads to the outcome of each of these dead letters that has an ID.
+func (p *plan) linksTo(names []letter.Name) (links []link) {
+	isWanted := letter.Names{}
+	for _, name := range names {
+		isWanted[name] = true
+	}
+
+	for _, member := range p.selected.Members {
+		if isWanted[member.Name] && member.ID != "" {
+			links = append(links, link{address: p.queue.outcomeLink(member.ID).address, text: output.DisplayID(output.ListedID(member.ID))})
+		}
+	}
+	return links
+}
+
+// messageIDs returns the different IDs of the plan's messages. It is nil if some are unknown, or they are too many to look up.
+func (p *plan) messageIDs() []string {
+	var ids []string
+	for _, member := range p.selected.Members {
+		ids = append(ids, member.ID)
+	}
+
+	if len(ids) < p.selected.Count || len(ids) > maxForSecondPass || slices.Contains(ids, "") {
+		return nil
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
 
 // outcomeLink leads to what became of the plan's messages. Without their IDs and records, it leads to all dead letters.
 func (p *plan) outcomeLink() link {
-	switch {
-	case p.knowsAllIDs() && len(p.ids) == 1:
-		return p.queue.outcomeLink(slices.Collect(maps.Values(p.ids))[0])
-	case p.knowsAllIDs() && p.queue.deadLetters.CanRecordSuccess():
+	switch ids := p.messageIDs(); {
+	case len(ids) == 1:
+		return p.queue.outcomeLink(ids[0])
+	case len(ids) > 1 && p.queue.deadLetters.CanRecordSuccess():
 		return link{address: withQuery("outcome", "plan", p.id), text: "Check the outcome"}
 	default:
 		return link{address: p.queue.listURL(), text: "See whether any return as dead letters"}
@@ -189,11 +232,11 @@ func (s *planStore) byID(id string) (*plan, error) {
 	}
 }
 
-// appendBounded appends p to a list of at most limit plans. If the list is full, it drops the oldest.
-func appendBounded(plans []*plan, p *plan, limit int) []*plan {
-	if len(plans) >= limit {
-		plans = slices.Delete(plans, 0, 1)
+// appendBounded appends an item to a list of at most limit items. If the list is full, it drops the oldest.
+func appendBounded[T any](items []T, item T, limit int) []T {
+	if len(items) >= limit {
+		items = slices.Delete(items, 0, 1)
 	}
 
-	return append(plans, p)
+	return append(items, item)
 }

@@ -50,6 +50,11 @@ func (c *Console) readAndShow(w http.ResponseWriter, r *http.Request, title stri
 		c.render(w, r, content)
 	default:
 		content := t.view(lastAction)
+		if content.movedTo != "" {
+			redirect(w, content.movedTo)
+			return nil
+		}
+
 		content.readAt = t.ended
 		content.address = address
 		c.render(w, r, content)

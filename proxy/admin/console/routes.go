@@ -12,8 +12,8 @@ import (
 //go:embed assets
 var assets embed.FS
 
-// maxRequestBytes bounds a request's body. It allows for the largest text of the editor, percent-encoded.
-const maxRequestBytes = 2 << 20
+// maxRequestBytes bounds a request's body. It allows for the largest text of the editor or pasted list, percent-encoded.
+const maxRequestBytes = 4 << 20
 
 // routes returns the handler of all pages. No GET request adds, changes or removes a dead letter.
 func (c *Console) routes() http.Handler {
@@ -32,6 +32,12 @@ func (c *Console) routes() http.Handler {
 	mux.Handle("GET /confirm", c.handler(c.showConfirmation))
 	mux.Handle("GET /action", c.handler(c.showAction))
 	mux.Handle("GET /outcome", c.handler(c.showOutcome))
+
+	mux.Handle("GET /fields", c.handler(c.showFields))
+	mux.Handle("GET /values", c.handler(c.readValues))
+	mux.Handle("GET /paste", c.handler(c.showPaste))
+	mux.Handle("POST /paste", c.handler(c.takePaste))
+	mux.Handle("GET /review", c.handler(c.showReview))
 
 	mux.Handle("GET /progress", c.handler(c.sendProgress))
 	mux.Handle("GET /exported", c.handler(c.sendExportProgress))
@@ -54,7 +60,8 @@ func (c *Console) handler(handle func(http.ResponseWriter, *http.Request) error)
 
 		r.Body = http.MaxBytesReader(w, r.Body, maxRequestBytes)
 		if err := r.ParseForm(); err != nil {
-			invalid := output.Usagef("the request is invalid, or larger than %d MiB: %v", maxRequestBytes>>20, err)
+			invalid := output.Usagef("the request is invalid, or larger than %d MiB: %v. A pasted list may have %d MiB",
+				maxRequestBytes>>20, err, maxPastedBytes>>20)
 			c.render(w, r, errorScreen(invalid, noRetryURL))
 			return
 		}

@@ -170,8 +170,13 @@ func (s selection) inGroup(key string) selection {
 
 // eventLink shows an event as a link to those of the selected dead letters that have its routing key and type.
 func (s selection) eventLink(name id.Event, text string) g.Node {
+	return h.A(h.Class("event"), h.Href(s.ofEvent(name).url("queue")), g.Text(output.Escape(text)))
+}
+
+// ofEvent returns a copy of s whose addresses select only this routing key and type.
+func (s selection) ofEvent(name id.Event) selection {
 	s.selector.Events = id.EventFilter{RoutingKeys: []string{name.RoutingKey}, Types: []string{name.Type}} // url omits ""
-	return h.A(h.Class("event"), h.Href(s.url("queue")), g.Text(output.Escape(text)))
+	return s
 }
 
 // confirmURL returns the address of the page that confirms an action on the selection. count is the number of dead

@@ -44,6 +44,19 @@ func withQuery(address string, namesAndValues ...string) string {
 // listURL returns the address of the page that lists the dead letters of q.
 func (q *queue) listURL() string { return withQuery("queue", "queue", q.Name) }
 
+// command returns a command line for the dead letters that the console shows. argument follows the queue's name.
+func (q *queue) command(name, argument string, options ...string) string {
+	from := q.deadLetters.DeadLetterQueue()
+	if from != q.DeadLetterQueue { // the console does not read the configured queue
+		options = append(options, "--from", from)
+	}
+	if q.envFile != "" {
+		options = append(options, "--env-file", q.envFile)
+	}
+
+	return output.Command(name, []string{q.Name, argument}, options...)
+}
+
 type link struct{ address, text string }
 
 // outcomeLink leads to what became of the message with this ID, or without an ID to all dead letters.

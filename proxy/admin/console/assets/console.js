@@ -26,11 +26,11 @@ async function followTask(task) {
   }
 }
 
-// The button that discards waits for the export, as the server does.
+// The button that removes dead letters waits for the export, as the server does.
 function followExport(step) {
   const link = step.querySelector("a"), text = step.querySelector("[role=status]"), unsaved = step.querySelector("input");
   let saved = false, following = false;
-  const update = () => { byID("confirm").disabled = !saved && !unsaved.checked; };
+  const update = () => { step.closest("form").querySelector(".confirm").disabled = !saved && !unsaved.checked; };
   unsaved.addEventListener("change", update);
   addEventListener("pageshow", update);
   update();
@@ -94,6 +94,20 @@ async function loadWholeBody(details) {
   }
 }
 
+function offerCopy(button) {
+  const field = byID(button.dataset.copy);
+  button.hidden = false;
+  button.addEventListener("click", async () => {
+    try {
+      await navigator.clipboard.writeText(field.value);
+      button.textContent = "Copied";
+    } catch {
+      field.select();
+      button.textContent = "Copy the selection";
+    }
+  });
+}
+
 addEventListener("keydown", event => {
   const typing = event.target.matches("textarea, input:not([type=checkbox])"), modified = event.ctrlKey || event.metaKey;
   if (event.key === "/" && !typing && !modified && byID("search")) {
@@ -103,7 +117,7 @@ addEventListener("keydown", event => {
   } else if (event.key.toLowerCase() === "a" && !typing && !modified && !event.altKey) {
     byID("actions")?.querySelector("button").focus();
   } else if (event.key === "Enter" && modified && event.target.matches("textarea")) {
-    event.target.form.requestSubmit();
+    event.target.form?.requestSubmit();
   }
 });
 
@@ -111,6 +125,7 @@ byID("editor")?.addEventListener("toggle", event => event.target.open && event.t
 if (byID("export")) followExport(byID("export"));
 if (byID("actions")) followTicks(byID("actions"));
 for (const details of document.querySelectorAll(".whole")) details.addEventListener("toggle", () => loadWholeBody(details));
+document.querySelectorAll("[data-copy]").forEach(offerCopy);
 if (byID("task")) {
   followTask(byID("task"));
 } else if (!location.search.includes("token=")) { // a reload does not repeat the last outcome

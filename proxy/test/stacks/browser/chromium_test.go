@@ -52,7 +52,8 @@ func startChromium(t *testing.T) *chromium {
 	must.Succeed(t, err)
 	c := &chromium{to: to, answers: make(chan message, 1024)}
 	c.process = exec.Command(path, "--headless=new", "--remote-debugging-pipe", "--user-data-dir="+t.TempDir(), "--no-first-run",
-		"--no-sandbox", // it is refused as root, and everything that is opened here is ours
+		"--no-sandbox",                 // it is refused as root, and everything that is opened here is ours
+		"--disable-back-forward-cache", // Back loads the page again and restores its form, as any browser may
 		"--disable-gpu", "--disable-dev-shm-usage", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--hide-scrollbars")
 	c.process.ExtraFiles = []*os.File{hear, say}                // its descriptors 3 and 4
 	c.process.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // with all its processes

@@ -161,9 +161,9 @@ func mendOrders(o *operator, service *testkit.Service) {
 
 	o.choose("Discard all")
 	o.see("discard", "Discard 15 dead letters?")
-	o.await(`document.getElementById("confirm").disabled`)
+	o.await(`document.querySelector(".confirm").disabled`)
 	must.Equal(o.T, "lines of the export", 15, bytes.Count(o.download("Download the export", "*.jsonl"), []byte("\n")))
-	o.await(`!document.getElementById("confirm").disabled`)
+	o.await(`!document.querySelector(".confirm").disabled`)
 	o.choose("Discard 15")
 	o.see("empty", "No dead letters are waiting", "Discarded 15 dead letters")
 }

@@ -72,7 +72,7 @@ func TestConsoleKeepsTicksOnTheirDeadLetters(t *testing.T) {
 
 			o.browser.switchTo(t, firstTab)
 			o.back()
-			o.reloadUntil("4 dead letters") // the browser may show the page as it was
+			o.await(`document.querySelector("h1").textContent.startsWith("4 dead letters")`)
 			o.wantTicks("K-02", "K-04")
 		})
 

@@ -29,6 +29,7 @@ type operator struct {
 	forward   *testkit.FaultProxy // a port-forward to the console
 	url       string              // of the first page, behind the port-forward, without its last slash
 	downloads string
+	choices   int // how often Enter or Space was pressed, each of which stands for a click
 }
 
 var printedURL = regexp.MustCompile(`http://(127\.0\.0\.1:\d+)(/\w+)(/\?token=\w+)`)
@@ -105,6 +106,9 @@ func (o *operator) back() {
 func (o *operator) press(key string, modifiers int) {
 	o.Helper()
 	code, text := map[string]int{"Tab": 9, "Enter": 13, " ": 32}[key], strings.NewReplacer("Tab", "", "Enter", "\r").Replace(key)
+	if key == "Enter" || key == " " {
+		o.choices++
+	}
 	if modifiers != 0 {
 		text = ""
 	}
