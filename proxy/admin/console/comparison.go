@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"crypto/rand"
 	"slices"
 	"sync"
@@ -26,6 +27,7 @@ type comparison struct {
 
 	values []string        // that the operator copies
 	asked  map[string]bool // the same
+	event  string          // whose work the query must prove; may be ""
 	scan   deadletters.Scan
 
 	younger, withoutValue int // dead letters that the values do not cover
@@ -60,6 +62,25 @@ func (c *comparison) url(path string) string { return withQuery(path, "compariso
 // unasked returns the pasted values that are not among the copied ones.
 func (c *comparison) unasked(answer *letter.Values) []string {
 	return slices.DeleteFunc(slices.Clone(answer.All()), func(value string) bool { return c.asked[value] })
+}
+
+// countMatches returns how many of the copied values were pasted.
+func (c *comparison) countMatches(answer *letter.Values) int {
+	return len(answer.All()) - len(c.unasked(answer))
+}
+
+// readEvent notes the routing key and type that the dead letters with a value share. Under the ID, they may differ.
+func (c *comparison) readEvent(ctx context.Context, members []deadletters.Member, onProgress deadletters.ProgressFunc) error {
+	if c.selection.selector.By.IsID() {
+		return nil
+	}
+
+	first := slices.IndexFunc(members, func(member deadletters.Member) bool { return c.asked[member.Value] })
+	sample, err := c.list.queue.deadLetters.Sample(ctx, letter.Selector{Names: letter.Names{members[first].Name: true}}, onProgress)
+	if len(sample.Examples) > 0 {
+		c.event = sample.Examples[0].Event().String()
+	}
+	return err
 }
 
 // comparisonStore holds the latest comparisons. It is safe for concurrent use.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/admin/console"
 	"rabbitonce/proxy/test/kit/must"
 	"rabbitonce/proxy/test/kit/world"
@@ -102,7 +104,8 @@ func TestAComparisonSettlesOnlyWhatTheQueryHasCovered(t *testing.T) {
 
 		review = v.confirm(review, found, "unsaved", "1").wants(200, "Marked 1 dead letter as done", "settles no more")
 		must.Omit(t, review.text, `name="plan"`)
-		w.WantDone("of-K-1", "of-K-10")
+		w.WantDone("of-K-10")
+		w.WantRecord("of-K-1", dedup.StateDone)
 		for id, want := range map[string]int{"of-K-1": 1, "of-K-10": 2, "of-K-2": 2, "young": 1, "of-K-4": 1, "late": 0} {
 			w.Want("requests for "+id, len(w.Requests(id)), want)
 		}
@@ -133,7 +136,7 @@ func TestAComparisonTakesOneKindOfEventAtATime(t *testing.T) {
 		v := visit(t, w)
 
 		events := v.chooseNumber().wants(200, "Choose one kind of event", "not that it was paid", "settle the others first")
-		review := v.paste(v.open(events.link("order.created")), "K-1")
+		review := v.paste(v.open(events.link("order.created")).wants(200, "The event is <b>order.created"), "K-1")
 		v.confirm(review, found, "unsaved", "1").wants(200, "Marked 1")
 		v.confirm(review, missing).wants(200, "Retried 1")
 		w.WantDeadLetters("c unknown-outcome", "d unknown-outcome")
@@ -178,8 +181,6 @@ func TestAComparisonKeepsTheOrderOfAnOrderedQueue(t *testing.T) {
 }
 
 func TestAWrongDoneIsUndoneByTheShownCommand(t *testing.T) {
-	t.Chdir(t.TempDir())
-
 	world.Run(t, defaultPolicy, func(t *testing.T, w *world.World) {
 		w.Start("replica")
 		loseAnswers(w, "K-1", "K-2")
@@ -190,10 +191,13 @@ func TestAWrongDoneIsUndoneByTheShownCommand(t *testing.T) {
 
 		export := v.open(review.link("Download the export"))
 		_, name, _ := strings.Cut(export.header.Get("Content-Disposition"), "filename=")
-		must.Succeed(t, os.WriteFile(name, export.raw, 0o600))
+		saved := filepath.Join(t.TempDir(), name)
+		must.Succeed(t, os.WriteFile(saved, export.raw, 0o600))
 
 		undo := v.confirm(review, found).wants(200, "Marked 1").find(`id="undo">rabbitonce ([^<]+)`)
-		must.Contain(t, w.Command(strings.Fields(undo)...).Stdout, "imported: 1")
+		arguments := strings.Fields(undo)
+		arguments[slices.Index(arguments, name)] = saved
+		must.Contain(t, w.Command(arguments...).Stdout, "imported: 1")
 
 		v.confirm(v.paste(v.chooseNumber(), "", "none", "1"), missing).wants(200, "Retried 2")
 		time.Sleep(10 * time.Minute)

@@ -63,7 +63,8 @@ func (s selection) fieldsScreen(places []letter.Field, scan deadletters.Scan) sc
 	}
 
 	return s.comparisonScreen(markQuestion, "Choose a field",
-		"Step 1 of 3. Take one that your application saves, and that differs for each message, such as the order number.",
+		"Step 1 of 3. Take one that your application saves, and that no other message has, such as the order number. "+
+			"A customer's number would also find that customer's earlier orders.",
 		scanNotes(scan),
 		g.If(len(places) > 0, h.Ul(h.Class("rows"), g.Map(places, row))),
 		h.Form(h.Class("card"), h.Action("values"),
@@ -89,28 +90,39 @@ func (c *Console) readValues(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return output.Usagef("%v. Go back, and correct the field", err)
 	}
+
+	read := func(ctx context.Context, onProgress deadletters.ProgressFunc) (view, error) {
+		content, err := c.beginComparison(ctx, list, by, onProgress)
+		return func(*actionResult) screen { return content }, err
+	}
+	return c.readAndShow(w, r, "Reading "+list.queue.deadLetters.DeadLetterQueue(), read)
+}
+
+// beginComparison returns a screen that leads to the values, or that says why there are none.
+func (c *Console) beginComparison(
+	ctx context.Context, list selection, by letter.Place, onProgress deadletters.ProgressFunc,
+) (screen, error) {
 	selector := list.selector
 	selector.By = by
 
-	read := func(ctx context.Context, onProgress deadletters.ProgressFunc) (view, error) {
-		question, scan, err := list.queue.deadLetters.Ask(ctx, selector, onProgress)
-		if err != nil {
-			return nil, err
-		}
-
-		var content screen
-		begun := newComparison(list, by, question, scan)
-		if several, isRefused := errors.AsType[deadletters.SeveralEventsError](question.Refusal); isRefused {
-			content = list.eventsScreen(several, by)
-		} else if len(begun.values) == 0 {
-			content = begun.noValuesScreen()
-		} else {
-			c.comparisons.add(begun)
-			content.movedTo = begun.url("paste")
-		}
-		return func(*actionResult) screen { return content }, nil
+	question, scan, err := list.queue.deadLetters.Ask(ctx, selector, onProgress)
+	if err != nil {
+		return screen{}, err
 	}
-	return c.readAndShow(w, r, "Reading "+list.queue.deadLetters.DeadLetterQueue(), read)
+	if several, isRefused := errors.AsType[deadletters.SeveralEventsError](question.Refusal); isRefused {
+		return list.eventsScreen(several, by), nil
+	}
+
+	begun := newComparison(list, by, question, scan)
+	if len(begun.values) == 0 {
+		return begun.noValuesScreen(), nil
+	}
+	if err := begun.readEvent(ctx, question.Members, onProgress); err != nil {
+		return screen{}, err
+	}
+
+	c.comparisons.add(begun)
+	return screen{movedTo: begun.url("paste")}, nil
 }
 
 // eventsScreen asks which of several events to compare.

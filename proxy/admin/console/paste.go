@@ -61,7 +61,7 @@ func (c *Console) takePaste(w http.ResponseWriter, r *http.Request) error {
 	switch {
 	case err != nil:
 		form.problem = strings.ReplaceAll(err.Error(), "--column", "the field “Column”")
-	case len(begun.unasked(answer)) == len(answer.All()) && !form.foundNone:
+	case begun.countMatches(answer) == 0 && !form.foundNone:
 		form.problem = noMatchRefusal
 	default:
 		begun.answer.Store(answer)
@@ -83,7 +83,7 @@ func (c *comparison) pasteScreen(form pasteForm) screen {
 		c.uncoveredNotes(),
 		h.Section(h.Class("card"),
 			h.H2(g.Text("Copy the values into a query")),
-			h.P(g.Text(queryAdvice)),
+			h.P(g.If(c.event != "", g.Group{g.Text("The event is "), h.B(g.Text(output.Escape(c.event))), g.Text(". ")}), g.Text(queryAdvice)),
 			h.P(h.Class("aside"), g.Text("For example: "), h.Code(g.Text("SELECT number FROM orders WHERE number IN (…)"))),
 			h.Div(h.Class("halves"),
 				copyField("sql", "For IN (…)", letter.SQLList(c.values)),
@@ -122,7 +122,7 @@ func (c *comparison) pasteCard(form pasteForm) g.Node {
 			h.Button(h.Class("primary"), h.Aria("keyshortcuts", "Control+Enter"), g.Text("Review")),
 			h.Label(h.For("column"), g.Text("Column")),
 			h.Input(h.ID("column"), h.Name("column"), h.Value(form.column)),
-			h.Small(g.Text("Its heading or number, if there are several. Nothing changes yet.")),
+			h.Small(g.Text("Its heading or number, if there are several.")),
 		),
 	)
 }

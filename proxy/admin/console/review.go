@@ -90,7 +90,7 @@ func (p *reviewPage) readFound(ctx context.Context, onProgress deadletters.Progr
 	}
 
 	p.found = reviewGroup{plan: newPlan(action, q, preview.Accepted, p.url("review")), refusals: refusalsOf(preview)}
-	if hasAll := len(p.answer.All())-len(p.unasked(p.answer)) == len(p.values); hasAll && len(p.values) > 1 {
+	if len(p.values) > 1 && p.countMatches(p.answer) == len(p.values) {
 		p.found.cautions = append(p.found.cautions, "your list has every value: check that it is the query's result, and not what you copied")
 	}
 
@@ -184,8 +184,8 @@ func (p *reviewPage) screen(*actionResult) screen {
 	return p.list.comparisonScreen(icon, title, subtitle,
 		scanNotes(p.scan),
 		warningBox(p.answer.Warning),
-		p.found.card("Your application has their work"),
-		p.missing.card("Their work is missing"),
+		p.found.card("Your application has their work", "Their values are in your list."),
+		p.missing.card("Their work is missing", "Their values are not in your list. If that is incomplete, a retry repeats work."),
 		g.Map(p.leftOut, p.leftOutCard),
 		g.If(len(p.unaskedMembers) > 0, p.staysCard(unaskedAdvice, p.unaskedMembers)),
 		g.If(p.younger > 0, sideNote("Not included: "+output.Plural(p.younger, "younger dead letter")+".")),
@@ -212,7 +212,7 @@ func (p *reviewPage) describeAnswer() string {
 }
 
 // card lists every dead letter of the group, with the form that confirms its plan.
-func (r reviewGroup) card(title string) g.Node {
+func (r reviewGroup) card(title, explanation string) g.Node {
 	selected := r.plan.selected
 	if selected.Count == 0 {
 		return g.Map(r.refusals, warningBox)
@@ -222,8 +222,9 @@ func (r reviewGroup) card(title string) g.Node {
 
 	return h.Section(h.Class("card group"),
 		h.H2(g.Text(title+": "+output.Number(selected.Count))),
-		h.P(g.Text(r.plan.effect())),
+		h.P(g.Text(explanation)),
 		h.Ul(h.Class("values"), g.Map(selected.Members, item)),
+		sideNote(r.plan.effect()),
 		g.Map(slices.Concat(r.refusals, r.cautions), warningBox),
 		g.If(!r.blocked, r.plan.form(nil)),
 	)

@@ -100,6 +100,7 @@ func TestConsoleKeepsTicksOnTheirDeadLetters(t *testing.T) {
 		o.press("a", 0)
 		o.await(`document.activeElement.innerText === "Mark as done" && document.activeElement.nextSibling.innerText === "Retry"`)
 		o.see("ticked", "3 dead letters with an unknown outcome", "2 ticked")
+		must.Contain(t, o.seeAt("ticked", desk).Text, "The key A")
 	})
 
 	t.Run("ticks outlast Newer, Older and Cancel", func(t *testing.T) {
