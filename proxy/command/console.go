@@ -19,7 +19,7 @@ const defaultConsolePort = 8088
 const consoleHelp = `Listens on 127.0.0.1 and prints a URL with a random token. Anyone with that URL can read and change dead letters.
 
 Shows QUEUE, or all of QUEUES. Needs the environment of the rabbitonce process, but not the process.
-Saves the original of a corrected dead letter in the current folder, if it can.
+Saves the dead letters that it corrects or marks as done in the current folder, if it can.
 Logs each dead letter that it changes. Ends with Ctrl-C, after an hour without use, or before its container runs out of memory.
 Exit code 0; 1 if it cannot listen or memory is short; 2 for invalid arguments or configuration.`
 

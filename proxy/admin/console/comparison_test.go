@@ -93,7 +93,8 @@ func TestAComparisonSettlesOnlyWhatTheQueryHasCovered(t *testing.T) {
 		addUnknown(w, "late", "", orderBody("K-5")) // old enough, but it was not in the queue
 		w.Want("the values after a reload", v.open(values.find(`action="(paste[^"]+)"`)).copied(), values.copied())
 
-		review := v.paste(values, " number \r\n--------\r\n K-1\r\n K-99\r\n(2 rows)\r\n").wants(200, "No dead letter had 1 of them, such as “K-99”")
+		review := v.paste(values, " number \r\n--------\r\n K-1\r\n K-99\r\n(2 rows)\r\n")
+		review.wants(200, "No dead letter had 1 of them, such as “K-99”")
 		w.Want(found, review.group(found), []string{"K-1"})
 		w.Want(missing, review.group(missing), []string{"K-10", "K-2"})
 		w.Want("left out", review.group("Left out"), []string{"K-5"})

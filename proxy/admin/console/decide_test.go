@@ -31,7 +31,8 @@ func TestUnknownOutcomesAreDecidedFromOneList(t *testing.T) {
 		must.Omit(t, list.text, "invalid", "Retry all", "Discard all")
 
 		asked := v.open(list.labelled("Mark as done: saved")).wants(200, "Mark 1 dead letter as done?", "body of saved")
-		list = v.settle(v.post("/act", "plan", asked.field("plan"), "unsaved", "1")).wants(200, "Marked 1", "1 dead letter with an unknown outcome")
+		list = v.settle(v.post("/act", "plan", asked.field("plan"), "unsaved", "1"))
+		list.wants(200, "Marked 1", "1 dead letter with an unknown outcome")
 
 		asked = v.open(list.labelled("Retry: lost")).wants(200, "Retry 1 dead letter?", "body of lost")
 		v.settle(v.post("/act", "plan", asked.field("plan"), "rate", "1")).wants(200, "Retried 1", "No dead letters with an unknown outcome")

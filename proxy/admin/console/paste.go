@@ -54,7 +54,8 @@ func (c *Console) takePaste(w http.ResponseWriter, r *http.Request) error {
 		foundNone: r.PostForm.Has("none"),
 	}
 	if len(form.text) > maxPastedBytes {
-		return output.Usagef("the pasted list is larger than %d MiB: go back, and ask only for the values of the dead letters", maxPastedBytes>>20)
+		return output.Usagef("the pasted list is larger than %d MiB: go back, and ask only for the values of the dead letters",
+			maxPastedBytes>>20)
 	}
 
 	answer, err := letter.ReadValues(strings.NewReader(form.text), form.column, begun.selection.selector.By)
