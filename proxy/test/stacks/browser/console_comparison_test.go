@@ -4,9 +4,7 @@ package browser
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -79,22 +77,14 @@ func TestConsoleSettlesAHundredUnknownOutcomesByOneQuery(t *testing.T) {
 		publish(n)
 	}
 	d.WaitDepth(d.Dead, 100)
+	oldEnough := time.Now().Add(11 * time.Second) // a comparison rounds its time down to a second
 
 	o := startConsole(t, startChromium(t), settings.With(replica.AdminEnv()))
 	o.browser.must(t, "Browser.grantPermissions", map[string]any{"permissions": []string{"clipboardReadWrite", "clipboardSanitizedWrite"}}, nil)
-	o.Eventually("all are old enough", func() error {
-		o.visit("/values?by=id&queue=" + d.Queue)
-		if !o.holds(`document.title.includes("100 values")`) {
-			return errors.New("some are too young")
-		}
-		return nil
-	})
+	time.Sleep(time.Until(oldEnough))
 
-	o.visit("/")
-	o.choices = 0
 	o.choose(d.Queue)
-	o.seeAt("compare-start", phone)
-	o.seeAt("compare-start", desk).wants(t, "100 dead letters are waiting")
+	o.seeAt("compare-start", deskWindow).wants(t, "100 dead letters are waiting")
 	o.choose("Compare with your database")
 	o.see("compare-fields", "Choose a field", "json:/price/currency", "the message ID")
 	o.choose("json:/number")
@@ -136,18 +126,14 @@ func TestConsoleSettlesAHundredUnknownOutcomesByOneQuery(t *testing.T) {
 	d.WaitDepth(d.Dead, 1)
 
 	t.Run("the shown command undoes Mark as done", func(t *testing.T) {
-		command := exec.CommandContext(t.Context(), shared.Binary.Path, strings.Fields(undo)[1:]...)
-		for name, value := range settings {
-			command.Env = append(command.Env, name+"="+value)
-		}
-		printed, err := command.CombinedOutput()
+		o := o.in(t)
+		printed, err := d.Process(settings, shared.Binary.Path, strings.Fields(undo)[1:]...).CombinedOutput()
 		if err != nil {
 			t.Fatalf("%s: %v\n%s", undo, err, printed)
 		}
 
-		o := o.in(t)
 		o.visit("/queue?reason=unknown-outcome&queue=" + d.Queue)
-		page := o.seeAt("compare-undone", desk)
+		page := o.seeAt("compare-undone", deskWindow)
 		page.wants(t, "35 dead letters with an unknown outcome")
 		must.Omit(t, page.Text, "succeeded since")
 	})

@@ -114,7 +114,7 @@ func TestConsoleKeepsTicksOnTheirDeadLetters(t *testing.T) {
 		o.seeAt("ticked-elsewhere", desk).wants(t, "53 dead letters with the reason rejected", "50 ticked, 49 not on this page")
 
 		retryTicked(o)
-		asked := o.seeAt("ticked-retry", desk)
+		asked := o.seeAt("ticked-retry", deskWindow)
 		asked.wants(t, "Retry 50 dead letters?", "K-02", "K-50", "K-52")
 		must.Omit(t, asked.Text, "K-01", "K-51")
 		o.choose("Cancel")
@@ -125,6 +125,24 @@ func TestConsoleKeepsTicksOnTheirDeadLetters(t *testing.T) {
 		o.press("a", 0)
 		o.choose("Untick all")
 		o.wantTicks()
+	})
+
+	t.Run("ticks need no script", func(t *testing.T) {
+		o, list := begin(t, "rejected", 5)
+		o.browser.at(t, plain)
+		defer o.browser.at(t, desk)
+
+		o.visit(list)
+		o.tick("K-02", "K-04")
+		o.press("Enter", 0)
+		o.choose("K-04")
+		o.Must(d.Process(d.Settings(), shared.Binary.Path, "dead-letters", "retry", d.Queue, "--id", "K-01").Run())
+		o.back()
+		o.await(`document.querySelector("h1").textContent.startsWith("4 dead letters")`)
+		o.wantTicks("K-02", "K-04")
+
+		o.choose("Tick all")
+		o.wantTicks("K-02", "K-03", "K-04", "K-05")
 	})
 
 	t.Run("a row expands in place", func(t *testing.T) {

@@ -29,6 +29,8 @@ var (
 	phone = look{name: "phone", width: 360, height: 740}
 	plain = look{name: "script-off", width: 1080, height: 900, noScript: true}
 
+	deskWindow = look{name: "light", width: 1080, height: 900, window: true} // for a long list
+
 	// Those of docs/3-run/operations.md.
 	docsDay   = look{name: "docs-light", width: 960, height: 1060, window: true}
 	docsNight = look{name: "docs-dark", width: 960, height: 1060, window: true, dark: true}
