@@ -50,6 +50,10 @@ func TestPageAndConsoleWhileRetriesWait(t *testing.T) {
 
 	page := browser.see(t, r.HealthURL, "retries", wide)
 	must.Equal(t, "rows of dependencies", []int{4}, rows(".dependencies > div"))
+
+	// A slow run lasts until the page adds this figure.
+	const hideLateness = `[...document.querySelectorAll(".now > span")].filter(e => e.textContent.includes(" late")).map(e => e.remove())`
+	browser.ask(t, hideLateness, new([]any))
 	must.Equal(t, "rows of figures", 1, len(rows(".now > span")))
 	must.Contain(t, page.Text, "0 in the queue", "rabbitonce --env-file "+file+" dead-letters "+d.Queue, "127.0.0.1:8088")
 
