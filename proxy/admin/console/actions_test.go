@@ -181,3 +181,19 @@ func TestAnActionNamesWhatAnotherOperatorHasHandled(t *testing.T) {
 		v.open(result.link("of-K-1")).wants(200, "of-K-1 is not a dead letter", "<dd>done</dd>")
 	})
 }
+
+func TestOneOfTwoEqualBodiesWithoutAnIDIsSentAfterAConfirmation(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		w.Declare(world.DeadLetterQueue, nil)
+		for range 2 {
+			w.PublishTo(world.DeadLetterQueue, deadLetter("", "missing-id", []byte("one bill")))
+			time.Sleep(time.Second)
+		}
+		v := visit(t, w)
+
+		page := v.open(v.open(ordersPage).find(`href="(letter\?[^"]*)"`)).wants(200, "have the same body")
+		address := page.find(`action="(edit[^"]+)"`)
+		v.settle(v.post(address, "body", "one bill")).wants(200, "needs your confirmation")
+		v.settle(v.post(address, "body", "one bill", "confirmed", page.field("confirmed"))).wants(200, "Sent ")
+	})
+}

@@ -159,7 +159,7 @@ func TestAPastedListThatProvesNothingSelectsNothing(t *testing.T) {
 			must.Omit(t, v.paste(values, list).wants(400, problem, list).text, `name="plan"`)
 		}
 		v.paste(values, strings.Repeat("K-1\n", console.MaxPastedBytes/4+1)).wants(400, "larger than 1 MiB")
-		v.open("/values?queue=orders&by=number").wants(400, "json:/number")
+		v.open("/values?queue=orders&by=number").wants(400, "is no place", "Go back")
 		v.open("/values?queue=orders&by="+url.QueryEscape("json:/other")).wants(200, "no value to ask for", "2 dead letters without a value")
 		v.open("/review?comparison=old").wants(404, "run the query again")
 

@@ -48,6 +48,14 @@ func (c *Console) showDeadLetter(w http.ResponseWriter, r *http.Request) error {
 			return nil, err
 		}
 
+		if detail.ID == "" && detail.Edit.Refusal == "" {
+			sameBody, err := q.sameBodyWarnings(ctx, name, onProgress)
+			if err != nil {
+				return nil, err
+			}
+			detail.Edit.Risks = append(detail.Edit.Risks, sameBody...)
+		}
+
 		page := &deadLetterPage{queue: q, detail: detail, editor: editorFor(detail.Body)}
 		page.detail.Body.Content = nil // the task keeps the page, and must not keep a large body in memory
 		if detail.Edit.Refusal == "" { // only the editor shows this warning
@@ -58,6 +66,15 @@ func (c *Console) showDeadLetter(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	return c.readAndShow(w, r, "Reading "+q.deadLetters.DeadLetterQueue(), read)
+}
+
+// sameBodyWarnings names the other dead letters without an ID that have the body of this one. Its edit then needs a confirmation.
+func (q *queue) sameBodyWarnings(ctx context.Context, name letter.Name, onProgress deadletters.ProgressFunc) ([]string, error) {
+	selected, _, err := q.deadLetters.Select(ctx, letter.Selector{Names: letter.Names{name: true}}, onProgress)
+	if err != nil {
+		return nil, err
+	}
+	return q.deadLetters.SameBodyWarnings(ctx, selected, onProgress)
 }
 
 // url returns the address of another page about this dead letter.
