@@ -64,7 +64,7 @@ func mayHaveChanged(result deadletters.Result) bool {
 // undoStep shows the command that undoes an action. It is nil without one.
 func undoStep(command string) g.Node {
 	return g.If(command != "", g.Group{
-		h.P(g.Text("To undo this, run this command with the console's settings. The console's terminal shows it too. "+
+		h.P(g.Text("To undo this, run this command with the console's settings. The console's terminal shows it too. " +
 			"If the file is on another machine, give - in its place, and pipe the file in.")),
 		h.P(h.Code(h.ID("undo"), g.Text(command))),
 	})

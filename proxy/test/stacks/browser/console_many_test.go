@@ -40,6 +40,7 @@ func TestConsoleWithManyLetters(t *testing.T) {
 	}
 	o := startConsole(t, startChromium(t), map[string]string{
 		"RABBITMQ_URL": shared.Broker.URL, "REDIS_URL": shared.Redis.URL, "QUEUES": "imports", "FORWARD_URL": "http://service.invalid/",
+		"FORWARD_ON_UNKNOWN": "retry", // no replica has used the store, so the default would leave all out as old
 	})
 	began := time.Now()
 	o.choose("imports")
