@@ -387,7 +387,7 @@ func conditionCases() map[string]conditionCase {
 		},
 
 		"dead letters": {dead("orders.dead", nil), "dead-letters", consumed, []string{"dead-lettered", "rabbitonce dead-letters orders", "unknown-outcome"}},
-		"letters wait": {waiting(23), "dead-letters", consumed, []string{"Dead letters are waiting", "<b>Details", "23 in orders.dead", "rabbitonce console", "<b>23</b> dead"}},
+		"letters wait": {waiting(23), "dead-letters", consumed, []string{"Dead letters are waiting", "23 in orders.dead", "rabbitonce console", "<b>23</b> dead"}},
 		"letters gone": {waiting(0), "", consumed, nil},
 		"by reject":    {dead("", nil), "dead-letters", consumed, []string{"dead-lettered", "dropped", "redrive orders <span>--from"}},
 		"conflicts":    {dead("orders.dead", map[string]uint64{"conflict": 1}), "dead-letters", consumed, []string{"dead-lettered", "new ID", "different body"}},

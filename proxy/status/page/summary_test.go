@@ -96,7 +96,7 @@ func TestTheNoticeCountsWaitingDeadLettersInItsHeading(t *testing.T) {
 	}
 
 	one := htmlOf(t, viewOf(waitingIn("orders", "orders.dead", 1)))
-	must.Contain(t, one, "<h2>1 dead letter is waiting</h2>")
+	must.Contain(t, one, "<h2>1 dead letter is waiting</h2>", "<b>Details")
 	must.Omit(t, one, "<q>")
 
 	several := viewOf(waitingIn("orders", "orders.dead", 1200), waitingIn("bills", "all.dead", 3), waitingIn("mails", "all.dead", 3))

@@ -80,7 +80,8 @@ func TestConsoleSettlesAHundredUnknownOutcomesByOneQuery(t *testing.T) {
 	oldEnough := time.Now().Add(11 * time.Second) // a comparison rounds its time down to a second
 
 	o := startConsole(t, startChromium(t), settings.With(replica.AdminEnv()))
-	o.browser.must(t, "Browser.grantPermissions", map[string]any{"permissions": []string{"clipboardReadWrite", "clipboardSanitizedWrite"}}, nil)
+	clipboard := []string{"clipboardReadWrite", "clipboardSanitizedWrite"}
+	o.browser.must(t, "Browser.grantPermissions", map[string]any{"permissions": clipboard}, nil)
 	time.Sleep(time.Until(oldEnough))
 
 	o.choose(d.Queue)

@@ -26,7 +26,8 @@ func TestPageCountsSharedDeadLettersThatAClientHolds(t *testing.T) {
 	s.untilWorking(t, 2)
 	s.publish(t, "sa", order("1", "reject"), order("2", "reject"))
 	s.untilPageSays(t, "2 in shared.dead")
-	must.Contain(t, s.browser.see(t, s.replica.HealthURL, "shared", desk).Text, "2 dead letters are waiting in a shared queue", "shared by sa, sb", "2 dead (shared)")
+	must.Contain(t, s.browser.see(t, s.replica.HealthURL, "shared", desk).Text,
+		"2 dead letters are waiting in a shared queue", "shared by sa, sb", "2 dead (shared)")
 
 	connection, err := testkit.Connect(shared.Broker.URL)
 	must.Succeed(t, err)
