@@ -73,6 +73,11 @@ services:
       app:
         condition: service_started
         restart: true
+      # These two make Compose stop the sidecar first, which needs both to settle its last messages.
+      rabbitmq:
+        condition: service_started
+      redis:
+        condition: service_started
     environment:
       RABBITMQ_URL_FILE: /run/secrets/rabbitmq_url
       REDIS_URL_FILE: /run/secrets/redis_url

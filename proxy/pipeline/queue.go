@@ -23,6 +23,8 @@ type feature interface {
 // Run consumes the queue until drainCtx ends, and returns when all handlers have finished. The end of abortCtx cuts off
 // the POSTs in flight.
 func (q *Queue) Run(abortCtx, drainCtx context.Context) {
+	q.deliverer.Shutdown = drainCtx.Done()
+
 	defer q.loop.Pause.MarkStopped()
 
 	// A shutdown has no time for the turns of the health checks that settle its last answers.

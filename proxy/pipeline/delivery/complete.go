@@ -41,8 +41,9 @@ func (d *Deliverer) recordAndAck(a *Attempt, status int) {
 // finishSuccess closes a successful attempt and acks its delivery. writeErr is the result of the first try to record
 // the success.
 //
-// A failed write is retried for as long as the process lives. If the lease or AbortCtx ends first, the delivery is
-// acked anyway: the work is done, and a redelivery would repeat it.
+// A failed write is retried for as long as the process lives. If the lease ends or a shutdown begins first, the delivery
+// is acked anyway: the work is done, and a redelivery would repeat it. In a shutdown, the broker or this process may be
+// gone long before the lease ends.
 func (d *Deliverer) finishSuccess(a *Attempt, status int, writeErr error) {
 	defer d.Handlers.leave()
 
@@ -55,7 +56,7 @@ func (d *Deliverer) finishSuccess(a *Attempt, status int, writeErr error) {
 	for writeErr != nil {
 		mayRetry := d.awaitNextWrite(a.AbortCtx, writeErr, &delays)
 
-		mustAckNow := !mayRetry || a.Claim.Lease.Left() <= 0
+		mustAckNow := !mayRetry || a.Claim.Lease.Left() <= 0 || d.isShuttingDown()
 		alreadyAcked := outcome == message.Unrecorded
 		if mustAckNow && !alreadyAcked {
 			outcome = message.Unrecorded
@@ -78,6 +79,15 @@ func (d *Deliverer) finishSuccess(a *Attempt, status int, writeErr error) {
 	}
 	a.close()
 	d.settle(m, message.Ack(outcome))
+}
+
+func (d *Deliverer) isShuttingDown() bool {
+	select {
+	case <-d.Shutdown:
+		return true
+	default:
+		return false
+	}
 }
 
 // awaitNextWrite closes the store's gate after a failed write, and sleeps until the next try. It returns false if no

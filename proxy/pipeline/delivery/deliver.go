@@ -49,6 +49,9 @@ type Deliverer struct {
 	Handlers    *Handlers
 	Replies     Replies // nil without REPLY_TO
 
+	// Shutdown is closed when the process begins to stop. An attempt's DrainCtx also ends for other reasons.
+	Shutdown <-chan struct{}
+
 	locks               duplicateLocks
 	repeats             repeats
 	unrecordedSuccesses atomic.Int64 // successes without a claim that are not recorded yet

@@ -112,6 +112,16 @@ func TestComposeSidecarLivesInTheServicesNetwork(t *testing.T) {
 	}
 }
 
+// Compose stops a service before those that it depends on.
+func TestComposeStopsTheSidecarFirst(t *testing.T) {
+	services := readCompose(t).Services
+	for name := range services {
+		if _, dependsOnIt := services["rabbitonce"].DependsOn[name]; !dependsOnIt && name != "rabbitonce" {
+			t.Errorf("%s may stop before the sidecar", name)
+		}
+	}
+}
+
 func TestComposePublishesOnlyOnLoopback(t *testing.T) {
 	for name, service := range readCompose(t).Services {
 		for _, port := range service.Ports {
