@@ -46,7 +46,7 @@ func (p *post) readFullAnswer(ctx context.Context, conn *conn) (result Result, r
 	needBody := len(p.client.failText) > 0 || p.client.config.DoneText != ""
 	response, err := readFinalHeader(conn, needBody)
 	if err != nil {
-		err = p.wrapError(ctx, "after the request began to be sent", redactQuotes(err))
+		err = p.wrapSentError(ctx, redactQuotes(err))
 		return Result{Outcome: Unknown, Err: err}, false
 	}
 
@@ -108,11 +108,6 @@ func (p *post) needsHeader(status int) bool {
 	ordinarySuccess := is2xx(status) && p.client.outcomes.outcome(status) == Done && p.request.Batch == 0
 	dependsOnText := p.client.config.DoneText != "" // the headers say how the body is encoded
 	return !ordinarySuccess || dependsOnText || p.request.Diagnose || p.request.KeepAnswer || !p.client.answered.Load()
-}
-
-// wrapReadError is wrapError for a body that broke off.
-func (p *post) wrapReadError(ctx context.Context, err error) error {
-	return p.wrapError(ctx, "while the answer was read", redactQuotes(err))
 }
 
 // incompleteResult returns the result of an answer that broke off with err.

@@ -31,18 +31,23 @@ type conn struct {
 	used      bool // a request was written
 	timedOut  bool // the last read timed out; the HTTP parser may report a malformed answer instead
 
+	local    bool          // without TLS, to loopback or a Unix socket
+	reported bool          // the kernel has shown the server's end at the latest knock
+	lastTook time.Duration // by the latest request
+
 	header  []byte // copy of the latest header, to parse it again if net/http refuses it
 	copying bool   // Read appends to header
 
 	piecesWritten atomic.Int64 // of large bodies
 
-	openedAt    time.Time
+	agesFrom    time.Time     // when the connection was opened, or a local one had its first answer
 	idleSince   time.Time     // when the connection was last pooled
 	activeAtPut time.Duration // pool.active at that time
 
-	interrupt func()          // fails current and future reads and writes
-	watched   <-chan struct{} // Done of the context that calls interrupt
-	unwatch   func() bool     // stops the watch; returns false if that context has already ended
+	interrupt   func() // fails current and future reads, writes and waits
+	interrupted atomic.Bool
+	watched     <-chan struct{} // Done of the context that calls interrupt
+	unwatch     func() bool     // stops the watch; returns false if that context has already ended
 }
 
 // newConn wraps stream, which is either socket itself or TLS over it.
@@ -51,12 +56,16 @@ func newConn(stream, socket net.Conn) *conn {
 		Conn:     stream,
 		socket:   socket,
 		secure:   stream != socket,
-		openedAt: time.Now(),
+		local:    isLocal(stream),
+		agesFrom: time.Now(),
 		peek:     newPeek(socket),
 		unwatch:  func() bool { return true }, // no context is watched yet
 	}
 	c.reader = bufio.NewReader(c)
-	c.interrupt = func() { _ = c.SetDeadline(expiredDeadline) }
+	c.interrupt = func() {
+		c.interrupted.Store(true)
+		c.SetDeadline(expiredDeadline) //nolint:errcheck // on a closed connection, reads and writes fail anyway
+	}
 
 	return c
 }
@@ -71,6 +80,30 @@ func (c *conn) isStale() bool {
 		return !mayBeSessionTickets
 	}
 	return state == socketClosed
+}
+
+// checkSilent returns an error if the connection is stale or was interrupted.
+func (c *conn) checkSilent() error {
+	if c.interrupted.Load() {
+		return os.ErrDeadlineExceeded // as for a read
+	}
+	if c.isStale() {
+		return errStale
+	}
+	return nil
+}
+
+// awaitSilence waits for d, unless checkSilent fails sooner. It checks at least once.
+func (c *conn) awaitSilence(d time.Duration) error {
+	const interval = 5 * time.Millisecond
+
+	for end := time.Now().Add(d); ; {
+		left := time.Until(end)
+		if err := c.checkSilent(); err != nil || left <= 0 {
+			return err
+		}
+		time.Sleep(min(left, interval))
+	}
 }
 
 // hasUnread reports whether the reader or the TLS layer has buffered data, which the socket no longer shows.

@@ -74,7 +74,7 @@ func (fastCGI) readAnswer(ctx context.Context, p *post, conn *conn) (result Resu
 		p.lateJSONError = jsonError.Found()
 	})
 	if err != nil {
-		err = p.wrapError(ctx, "after the request began to be sent", err)
+		err = p.wrapSentError(ctx, err)
 		result = p.incompleteResult(answer.Status, answer.Header, answer.Body, err)
 	} else {
 		result = p.classifyAnswer(answer.Status, answer.Header, answer.Body)

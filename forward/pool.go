@@ -19,6 +19,11 @@ const idleTimeout = 900 * time.Millisecond
 // A connection is retired after an answer, so that no request is cut off.
 const maxConnectionAge = time.Minute
 
+// maxLocalAge replaces maxConnectionAge where a new connection is cheap. Node's server.close waits for as long as a
+// connection stays busy, and pm2 kills after 1.6 seconds. It counts from the first answer, so that the wait after a
+// knock does not use it up.
+const maxLocalAge = time.Second
+
 // Some servers (uWSGI) close the connection after each answer without announcing it, and a request sent in between has
 // an unknown outcome. That gap is short, but CPU throttling stretches it to about 100 ms. So until the service has
 // proved that it keeps connections alive, a connection is reused only after a quarantine.
@@ -30,7 +35,8 @@ const (
 
 // pool keeps connections between requests. It is safe for concurrent use.
 type pool struct {
-	maxIdle int
+	maxIdle     int
+	maxLocalAge time.Duration
 
 	mu         sync.Mutex
 	idle       []*conn // oldest first
@@ -93,7 +99,15 @@ func (p *pool) put(conn *conn) {
 	p.active += min(now.Sub(p.lastAnswer), activePerAnswer)
 	p.lastAnswer = now
 
-	if len(p.idle) >= p.maxIdle || now.Sub(conn.openedAt) >= maxConnectionAge {
+	maxAge := maxConnectionAge
+	if conn.local {
+		maxAge = p.maxLocalAge
+	}
+	if conn.local && conn.idleSince.IsZero() {
+		conn.agesFrom = now
+	}
+
+	if len(p.idle) >= p.maxIdle || now.Sub(conn.agesFrom) >= maxAge {
 		_ = conn.Close()
 		return
 	}

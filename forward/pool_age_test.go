@@ -82,3 +82,24 @@ func TestRequestsFollowTheSwitchOfATCPBalancer(t *testing.T) {
 		})
 	}
 }
+
+// Node's server.close waits for as long as a connection stays busy.
+func TestALocalConnectionIsRetiredASecondAfterItsFirstAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &newTestClient(t, "http://127.0.0.1:1/").pool
+		p.maxLocalAge = maxLocalAge
+
+		socket := &closableConn{}
+		conn := newConn(socket, socket)
+		conn.local = true
+		time.Sleep(5 * time.Second) // in the listen queue
+
+		firstAnswer := time.Now()
+		for p.put(conn); p.get() == conn; p.put(conn) {
+			time.Sleep(100 * time.Millisecond)
+		}
+
+		wantEqual(t, "closed", true, socket.closed)
+		wantEqual(t, "age", time.Second, time.Since(firstAnswer))
+	})
+}

@@ -26,7 +26,7 @@ func TestPostEveryStatus(t *testing.T) {
 	client := newTestClient(t, server.URL)
 	for status := 200; status <= 599; status++ {
 		result := client.Post(t.Context(), &Request{IdempotencyKey: strconv.Itoa(status), Body: []byte("x")})
-		want := Result{Outcome: wantOutcomeOfHandler(status), Status: status, Elapsed: result.Elapsed}
+		want := Result{Outcome: wantOutcomeOfHandler(status), Status: status, Elapsed: result.Elapsed, Waited: result.Waited}
 		if status/100 == 3 {
 			want.Location = "/elsewhere"
 		}
@@ -35,9 +35,9 @@ func TestPostEveryStatus(t *testing.T) {
 	wantEqual(t, "requests, none repeated and no redirect followed", int64(400), requests.Load())
 }
 
-// uvicorn closes the connection after an exception, without announcing that in its 500.
-func TestAConnectionIsNotReusedAfterA500(t *testing.T) {
-	for status, wantReuse := range map[int]bool{204: true, 422: true, 503: true, 500: false} {
+// uvicorn closes the connection after an exception, without announcing that in its answer.
+func TestAConnectionIsNotReusedAfterAnError(t *testing.T) {
+	for status, wantReuse := range map[int]bool{204: true, 307: true, 400: false, 422: false, 500: false, 503: false} {
 		t.Run(strconv.Itoa(status), func(t *testing.T) {
 			peers := make(chan string, 2)
 			server := newHTTPServer(t, func(w http.ResponseWriter, r *http.Request) {

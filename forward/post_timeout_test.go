@@ -106,7 +106,7 @@ func TestPostContextEnds(t *testing.T) {
 		}()
 		result := newTestClient(t, server.url()).Post(ctx, &Request{})
 		checkOutcome(t, result, Unknown)
-		if !errors.Is(result.Err, lost) || !strings.Contains(result.Err.Error(), "after the request began") {
+		if !errors.Is(result.Err, lost) || !strings.Contains(result.Err.Error(), "after the request was sent") {
 			t.Errorf("error = %v", result.Err)
 		}
 	})

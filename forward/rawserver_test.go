@@ -127,7 +127,9 @@ func newTestClient(t *testing.T, url string, change ...func(*Config)) *Client {
 	c, err := New(cfg, "orders")
 	must(t, err)
 	t.Cleanup(c.Close)
-	c.pool.keepsAlive = true // as after two answers on a connection
+	c.pool.keepsAlive = true              // as after two answers on a connection
+	c.pool.maxLocalAge = maxConnectionAge // tests count connections, and a busy machine stretches a second
+	c.knocker.doubt.Store(0)              // as after an answer that followed a knock
 	return c
 }
 

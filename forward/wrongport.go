@@ -55,6 +55,10 @@ func (c *Client) detectWrongPort(ctx context.Context, result *Result, gotTLSRefu
 		return nil
 	}
 
+	if errors.Is(result.Err, errStale) { // a new connection has ended or spoken before the request was sent
+		return c.provenPortError(ctx)
+	}
+
 	if result.Outcome == Unknown { // the request was sent, but got no status
 		if err := c.refusedCertificateError(ctx, result.Err); err != nil {
 			return err
@@ -176,7 +180,11 @@ func (c *Client) wrongPortError(ctx context.Context, failure error) error {
 	if !lacksHTTP(failure) {
 		return nil
 	}
+	return c.provenPortError(ctx)
+}
 
+// provenPortError returns an error if the port certainly speaks TLS or another protocol.
+func (c *Client) provenPortError(ctx context.Context) error {
 	proven, err := c.checkProtocol(ctx)
 	if !proven {
 		return nil

@@ -76,7 +76,7 @@ func TestAnUnknownOutcomeIsNotCorrectedButMarkedAsDone(t *testing.T) {
 		w.Publish("a")
 		time.Sleep(5 * time.Minute)
 		v := visit(t, w)
-		groups := v.open(ordersPage).wants(200, "unexpected EOF")
+		groups := v.open(ordersPage).wants(200, "the connection closed without a complete answer")
 		page := v.open(groups.link("a")).wants(200, "It cannot be corrected", "Record of", "If it is there, mark the message as done.")
 		must.Omit(t, page.text, "<textarea")
 		v.open(page.link("Retry")).wants(200, "The outcome of 1 message is unknown")
