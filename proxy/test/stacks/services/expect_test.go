@@ -56,6 +56,19 @@ func (s *serverTest) finished(n int) {
 	s.awaitMetric(`rabbitonce_deliveries_total{outcome="done",queue=%q}`, n)
 }
 
+// ended waits until the replica counts this many messages as done or as dead letters.
+func (s *serverTest) ended(n int) {
+	s.Helper()
+	s.Eventually("messages have ended", func() error {
+		done := s.metric(`rabbitonce_deliveries_total{outcome="done",queue=%q}`)
+		dead := s.metric(`rabbitonce_deliveries_total{outcome="dead_letter",queue=%q}`)
+		if done+dead < float64(n) {
+			return fmt.Errorf("%v done and %v dead of %d", done, dead, n)
+		}
+		return nil
+	})
+}
+
 // awaitMetric waits until a sample is at least so much. format has a place for the queue.
 func (s *serverTest) awaitMetric(format string, least int) {
 	s.Helper()

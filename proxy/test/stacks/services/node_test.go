@@ -13,6 +13,11 @@ func startNode(h *host) {
 	h.reload = func() error { return h.signal(server, syscall.SIGHUP, "new workers are at work") }
 }
 
+// startClosingNode starts Node's HTTP server in one process, which calls server.close at SIGTERM.
+func startClosingNode(h *host) {
+	h.run("node", "node", h.addr, env{"LISTEN": h.addr, "KEEP_ALIVE_MS": "5000"}, h.copy("service.js"))
+}
+
 // runNode returns when the server answers at readyAt.
 func runNode(h *host, readyAt string, settings env) *keeper {
 	h.t.Helper()

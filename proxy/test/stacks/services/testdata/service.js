@@ -1,4 +1,4 @@
-// The service for Node: a cluster of workers. What it obeys and writes: see doc.go.
+// The service for Node: a cluster of WORKERS, or else one process. What it obeys and writes: see doc.go.
 'use strict';
 
 const cluster = require('node:cluster');
@@ -9,7 +9,7 @@ const https = require('node:https');
 const { buffer } = require('node:stream/consumers');
 const { setTimeout: sleep } = require('node:timers/promises');
 
-if (cluster.isPrimary) {
+if (cluster.isPrimary && process.env.WORKERS) {
   const workers = Number(process.env.WORKERS);
   for (let i = 0; i < workers; i++) cluster.fork();
   cluster.on('exit', (worker) => {
@@ -33,6 +33,7 @@ if (cluster.isPrimary) {
   server.keepAliveTimeoutBuffer = 0; // Node 24 adds a second without this
   const [host, port] = LISTEN.split(':');
   server.listen(port ? { host, port: Number(port) } : { path: LISTEN });
+  if (cluster.isPrimary) process.once('SIGTERM', () => server.close());
 }
 
 function serve(request, response) {
