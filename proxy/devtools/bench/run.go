@@ -61,7 +61,7 @@ func (r *run) open() error {
 		}
 	}
 	var err error
-	if r.service, err = startService(r.ledger, r.load.service); err != nil {
+	if r.service, err = startService(r.ledger, r.load); err != nil {
 		return err
 	}
 	if r.broker, err = amqp.Dial(r.session.servers.BrokerURL); err != nil {

@@ -54,6 +54,7 @@ type load struct {
 	replicas    int               // processes on the same queue
 	queues      int               // that share the messages
 	service     time.Duration     // how long the service works on a request
+	closing     bool              // the service closes each connection after its answer
 	records     int               // in Redis beforehand
 	rate        int               // messages a second, published while the program runs; 0 publishes all before it starts
 	idle        time.Duration     // nothing is published: how long to look at the program
@@ -126,7 +127,7 @@ var (
 // allScenarios are those with bounds, and then those that show how cost grows.
 func allScenarios() []scenario {
 	return slices.Concat(boundedScenarios(), publishScenarios(), callScenarios(), batchScenarios(), deadLetterScenarios(),
-		[]scenario{outboxScenario(), templateScenario(), jqScenario()}, storeScenarios(), growthScenarios())
+		[]scenario{outboxScenario(), templateScenario(), jqScenario(), connectionScenario()}, storeScenarios(), growthScenarios())
 }
 
 func boundedScenarios() []scenario {
@@ -240,6 +241,23 @@ func quickServiceScenario() scenario {
 			atLeast(speed, 0.95).over(programBaseline).in("concurrency 64"),
 			atLeast(speed, 0.9).over(programFloor).in("defaults"),
 			atLeast(speed, 0.6).over(programFloor).in("concurrency 64"),
+		},
+	}
+}
+
+// connectionScenario has the services to which rabbitonce sends a request's first byte ahead of the rest.
+func connectionScenario() scenario {
+	defaults := standard().with(func(l *load) { l.messages, l.concurrency, l.prefetch = 5_000, 4, 16 })
+	slow := defaults.with(func(l *load) { l.messages, l.service = 800, 25*time.Millisecond })
+	closing := func(l *load) { l.closing = true }
+
+	return scenario{
+		name: "connections", about: "the default settings, with a service that takes 25 ms or closes each connection",
+		programs: pair, columns: throughput,
+		steps: []step{
+			{label: "25 ms", load: slow},
+			{label: "25 ms, closing", load: slow.with(closing)},
+			{label: "closing", load: defaults.with(closing)},
 		},
 	}
 }

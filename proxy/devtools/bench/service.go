@@ -18,12 +18,15 @@ import (
 // serviceBuffer is what a connection reads at once.
 const serviceBuffer = 64 << 10
 
+const closingAnswer = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
+
 // service is an HTTP/1.1 server that counts POSTs by their Idempotency-Key and answers 200 with nothing. It reads what
 // HTTP clients in Go send: bodies with a Content-Length, connections that stay open. Anything else ends the connection,
 // and a run with it.
 type service struct {
 	url    string
 	takes  time.Duration // how long it works on a POST
+	closes bool          // each connection after one answer
 	ledger *ledger
 
 	held      atomic.Int64 // nanoseconds, of all POSTs together
@@ -36,13 +39,16 @@ type service struct {
 }
 
 // startService listens on a free port of loopback.
-func startService(book *ledger, takes time.Duration) (*service, error) {
+func startService(book *ledger, l load) (*service, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, fmt.Errorf("start service: %w", err)
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	s := &service{url: "http://" + listener.Addr().String() + "/", takes: takes, ledger: book, listener: listener, stop: stop}
+	s := &service{
+		url: "http://" + listener.Addr().String() + "/", takes: l.service, closes: l.closing,
+		ledger: book, listener: listener, stop: stop,
+	}
 	s.running.Go(func() { s.accept(ctx) })
 	return s, nil
 }
@@ -98,6 +104,10 @@ func (s *service) serve(connection net.Conn) {
 		if r.hasCaller {
 			_, _ = io.WriteString(connection, answerToCall) // the next read fails too
 			continue
+		}
+		if s.closes {
+			io.WriteString(connection, closingAnswer) //nolint:errcheck // the connection ends either way
+			return
 		}
 		if now.Unix() != second {
 			second = now.Unix()

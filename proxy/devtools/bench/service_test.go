@@ -18,7 +18,7 @@ import (
 func newService(t *testing.T, messages int, takes time.Duration) (*service, *ledger) {
 	t.Helper()
 	l := newLedger("00000000-0000-4000-8000-", messages)
-	s, err := startService(l, takes)
+	s, err := startService(l, load{service: takes})
 	must.Succeed(t, err)
 	t.Cleanup(func() { must.Succeed(t, s.close()) })
 	return s, l
@@ -92,7 +92,7 @@ func TestServiceTakesItsTime(t *testing.T) {
 
 func TestServiceEndsWithConnectionsOpen(t *testing.T) {
 	l := newLedger("x", 1)
-	s, err := startService(l, 0)
+	s, err := startService(l, load{})
 	must.Succeed(t, err)
 	connection, err := net.Dial("tcp", s.listener.Addr().String())
 	must.Succeed(t, err)
