@@ -27,7 +27,8 @@ func TestUnknownOutcomesAreDecidedFromOneList(t *testing.T) {
 		v := visit(t, w)
 
 		list := v.open(v.open(ordersPage).wants(200, "The outcome of 2 messages is unknown").link("Decide about each"))
-		list.wants(200, "2 dead letters with an unknown outcome", failure.LookInTheService, "body of saved", "body of lost", "the connection closed", "min ago")
+		list.wants(200, "2 dead letters with an unknown outcome", failure.LookInTheService, "body of saved", "body of lost",
+			"the connection closed", "min ago")
 		must.Omit(t, list.text, "invalid", "Retry all", "Discard all")
 
 		asked := v.open(list.labelled("Mark as done: saved")).wants(200, "Mark 1 dead letter as done?", "body of saved")

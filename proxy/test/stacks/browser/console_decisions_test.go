@@ -36,7 +36,8 @@ func TestConsoleDecidesAboutUnknownOutcomes(t *testing.T) {
 	o.choose("Retry all")
 	o.seeAt("unknown-left-out", phone).wants(t, "Retry 1 dead letter?", "Left out: 3 dead letters", "order-4703")
 	o.choose("Decide about each")
-	o.see("unknown-list", "3 dead letters with an unknown outcome", "nor its database", shopOrder(0), shopOrder(2), "the connection closed", " UTC, ")
+	o.see("unknown-list", "3 dead letters with an unknown outcome", "nor its database", shopOrder(0), shopOrder(2),
+		"the connection closed", " UTC, ")
 
 	o.choose("Mark as done: order-4700")
 	o.seeAt("unknown-done", desk).wants(t, "Mark 1 dead letter as done?", shopOrder(0))
