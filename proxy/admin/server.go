@@ -110,15 +110,17 @@ func boundIP(l net.Listener) net.IP { return l.Addr().(*net.TCPAddr).IP }
 
 // serve runs an HTTP server in the background. stop gives open requests one second to finish.
 func serve(listener net.Listener, handler http.Handler, log *slog.Logger) (stop func()) {
-	stopWithin := startServer(newHTTPServer(handler, log), listener)
+	stopWithin := startServer(newHTTPServer(handler, maxIdle, log), listener)
 	return func() { stopWithin(time.Second) }
 }
 
-// newHTTPServer returns a server with timeouts. It does not limit the number of connections, because clients that used
-// up such a limit would keep the probes out.
-func newHTTPServer(handler http.Handler, log *slog.Logger) *http.Server {
+// newHTTPServer returns a server with timeouts, and with a limit on idle connections.
+func newHTTPServer(handler http.Handler, idleConnections int, log *slog.Logger) *http.Server {
+	idle := &idleLimit{limit: idleConnections}
+
 	return &http.Server{
 		Handler:           handler,
+		ConnState:         idle.noteState,
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       10 * time.Second,
 		WriteTimeout:      30 * time.Second,

@@ -57,7 +57,7 @@ func serveSidecar(ctx context.Context, p *process.Process) (stop func(), err err
 // stop lets open requests finish within SHUTDOWN_GRACE, and then disconnects from the broker.
 func servePublishing(ctx context.Context, listener net.Listener, handler http.Handler, p *process.Process) (stop func()) {
 	publishTimeout := p.Cfg.Publish.Timeout
-	server := newHTTPServer(handler, p.Log)
+	server := newHTTPServer(handler, maxIdlePublishers, p.Log)
 	server.ReadTimeout += publishTimeout
 	server.WriteTimeout += publishTimeout
 	server.MaxHeaderBytes = 2 * broker.DefaultFrameSize // so that the handler can explain the broker's limit
