@@ -32,20 +32,25 @@ func (c *Client) explainScriptError(err error) error {
 	case errors.Is(err, fastcgi.ErrScript):
 		return missingScriptError{err}
 	case errors.Is(err, fastcgi.ErrFatal):
-		return fatalHealthError{c.withPHPError(err, fastcgi.ErrorLine(nil, err))}
+		return fatalHealthError{err}
 	default:
 		return err
 	}
 }
 
-// withPHPError adds the start of a line that PHP has reported to err, without secrets and control characters.
-func (c *Client) withPHPError(err error, line string) error {
+// quoteFailedHealth returns the start of the line that PHP has reported, without secrets and control characters, or else
+// the start of the answer. That line can hold the service's secrets too, so it is in no error.
+func (c *Client) quoteFailedHealth(answer healthAnswer) string {
+	line := answer.phpError
+	if answer.err != nil {
+		line = fastcgi.ErrorLine(nil, answer.err)
+	}
 	if line == "" {
-		return err
+		return c.quote(answer.Answer)
 	}
 
 	line = secret.HideLikely(c.Redact(line))
 
 	words := strings.FieldsFunc(line, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
-	return fmt.Errorf("%w; PHP reports: %.400s", err, strings.Join(words, " "))
+	return fmt.Sprintf("%.400s", strings.Join(words, " "))
 }

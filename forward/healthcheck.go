@@ -102,7 +102,7 @@ func (c *Client) checkHealthWith(ctx context.Context, source headerSource) healt
 func (c *Client) quoteHealth(answer healthAnswer) {
 	switch {
 	case !answer.passed:
-		c.quotes.setHealth(c.quote(answer.Answer))
+		c.quotes.setHealth(c.quoteFailedHealth(answer))
 	case !c.awaitsProof():
 		c.quotes.setHealth("")
 	}
@@ -233,6 +233,5 @@ func (c *Client) healthError(ctx context.Context, answer healthAnswer) error {
 		wanted = errors.New("which fails the health check: if that is how the search says none, set FORWARD_HEALTH_STATUS=200,404")
 	}
 
-	wanted = c.withPHPError(wanted, answer.phpError)
 	return fmt.Errorf("%s: %w", c.describeHealth(), healthStatusError{status: answer.Status, wanted: wanted})
 }

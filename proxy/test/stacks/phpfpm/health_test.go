@@ -35,11 +35,12 @@ func TestAFailedHealthCheckQuotesPHP(t *testing.T) {
 			inOutage := proxyprobe.NewProbe(client, &cfg).Run(p.Ctx)
 			must.Equal(p, name+" is unhealthy", true, proxyprobe.IsUnhealthy(atStart) && inOutage.Unhealthy)
 
-			for _, text := range []string{fmt.Sprint(atStart), inOutage.Text} {
-				must.Contain(p, text, cause)
-				if strings.Contains(text, "hunter2") || strings.ContainsAny(text, "\x1b\n<") {
-					p.Errorf("%s: a secret, markup or a control character is in %q", name, text)
-				}
+			must.Omit(p, fmt.Sprint(atStart)+inOutage.Text, cause) // errors reach the status page, which has no login
+
+			quote := client.Quotes().Health
+			must.Contain(p, quote, cause)
+			if strings.Contains(quote, "hunter2") || strings.ContainsAny(quote, "\x1b\n<") {
+				p.Errorf("%s: a secret, markup or a control character is in %q", name, quote)
 			}
 		}
 
