@@ -4,21 +4,17 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
+	"rabbitonce/proxy/admin/adminclient"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/config/envfile"
 )
 
-// The packages write a random token into packagedTokenFile, beside their settings, and the systemd unit passes it on.
-// Its variable is not ADMIN_TOKEN itself, because that would override a unit's Environment= and conflict with an
-// operator's ADMIN_TOKEN_FILE.
-const (
-	packagedTokenFile     = "admin-token"
-	packagedTokenVariable = "DEFAULT_ADMIN_TOKEN"
-)
+// packagedTokenFile is where the packages write a random token, beside their settings. The systemd unit passes it on.
+const packagedTokenFile = "admin-token"
 
-// addPackagedToken makes the packages' token the ADMIN_TOKEN, unless that is set in any form. dir holds their settings.
+// addPackagedToken makes the packages' token the ADMIN_TOKEN, unless that is set in any form. The client of the admin API
+// then tries it second. dir holds the packages' settings.
 func (c *invocation) addPackagedToken(command, dir string) {
 	var fromFile []string
 	if c.mayReadPackagedToken(command, dir) {
@@ -26,10 +22,8 @@ func (c *invocation) addPackagedToken(command, dir string) {
 		fromFile = envfile.AsSystemd(content)
 	}
 
-	for _, variable := range slices.Concat(c.environ, fromFile) {
-		if token, found := strings.CutPrefix(variable, packagedTokenVariable+"="); found {
-			c.environ = config.WithDefaults(c.environ, []string{"ADMIN_TOKEN=" + token})
-		}
+	if token := adminclient.PackagedToken(slices.Concat(c.environ, fromFile)); token != "" {
+		c.environ = config.WithDefaults(c.environ, []string{"ADMIN_TOKEN=" + token, adminclient.PackagedTokenVariable + "=" + token})
 	}
 }
 

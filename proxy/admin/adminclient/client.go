@@ -29,6 +29,10 @@ var ErrNotDone = errors.New("not done")
 // healthTimeout is the timeout for calls to HEALTH_ADDR.
 const healthTimeout = 3 * time.Second
 
+// PackagedTokenVariable holds the packages' token. It is not ADMIN_TOKEN itself, because that would override a unit's
+// Environment= and conflict with an operator's ADMIN_TOKEN_FILE.
+const PackagedTokenVariable = "DEFAULT_ADMIN_TOKEN"
+
 // QueuePath returns the path of a queue in the admin API.
 func QueuePath(queue string) string { return "/queues/" + url.PathEscape(queue) }
 
@@ -59,6 +63,11 @@ func (p Process) Call(ctx context.Context, timeout time.Duration, method, path s
 	}
 
 	code, response, err := client.do(ctx, method, path, content)
+	if code == http.StatusUnauthorized && client.packagedToken != "" && client.packagedToken != client.token {
+		// A hook in the service's unit inherits that service's variables, which may include an unrelated ADMIN_TOKEN.
+		client.token = client.packagedToken
+		code, response, err = client.do(ctx, method, path, content)
+	}
 	if err != nil {
 		// If ctx has ended, its cause explains more than the request's error.
 		return cmp.Or(context.Cause(ctx), err)
@@ -99,8 +108,12 @@ func (c *client) responseError(code int, body []byte) error {
 		if c.token == "" {
 			tokenDescription = "none"
 		}
-		return fmt.Errorf("the running process requires its ADMIN_TOKEN, and this command has %s: "+
-			"give it the environment of the process, or use sudo if a package has installed it", tokenDescription)
+
+		advice := "give it the environment of the process"
+		if c.packagedToken == "" {
+			advice += ", or use sudo if a package has installed it"
+		}
+		return fmt.Errorf("the running process requires its ADMIN_TOKEN, and this command has %s: %s", tokenDescription, advice)
 	}
 	return errors.New(failure.Error)
 }
@@ -116,7 +129,22 @@ func (p Process) openAdmin() (*client, error) {
 	case strings.HasSuffix(cfg.AdminAddr, ":0"):
 		return nil, output.Usagef(`ADMIN_ADDR: port 0 lets the system choose a port: use the one in the log line "started"`)
 	}
-	return p.newClient("ADMIN_ADDR", cfg.AdminAddr, cfg.AdminToken)
+
+	c, err := p.newClient("ADMIN_ADDR", cfg.AdminAddr, cfg.AdminToken)
+	if err == nil && c.isLocal {
+		c.packagedToken = secure.Secret(PackagedToken(p.Environ))
+	}
+	return c, err
+}
+
+// PackagedToken returns the first value of PackagedTokenVariable, or "".
+func PackagedToken(environ []string) string {
+	for _, variable := range environ {
+		if token, found := strings.CutPrefix(variable, PackagedTokenVariable+"="); found {
+			return token
+		}
+	}
+	return ""
 }
 
 // HealthClient calls the health listener of a running process.
@@ -201,8 +229,11 @@ func (c HealthClient) Missing(ctx context.Context, processOnly bool) []string {
 type client struct {
 	variable string // the setting that address came from, for errors
 	address  string
+	isLocal  bool // address is a loopback address
 	token    secure.Secret
 	dial     func(ctx context.Context, network, address string) (net.Conn, error) // nil: TCP
+
+	packagedToken secure.Secret // is tried if token is refused; "" for a process on another host
 }
 
 // newClient returns a client for a listener. variable names the setting that listenAddress came from.
@@ -212,7 +243,8 @@ func (p Process) newClient(variable, listenAddress string, token secure.Secret) 
 		return nil, fmt.Errorf("%s: %w", variable, err)
 	}
 
-	return &client{variable: variable, address: localAddress(host, port), token: token, dial: p.Dial}, nil
+	isLocal := config.IsLoopback(localHost(host))
+	return &client{variable: variable, address: localAddress(host, port), isLocal: isLocal, token: token, dial: p.Dial}, nil
 }
 
 // StatusPageURL returns where a process on this host serves its status page, or "" if the system chooses its port.
@@ -225,11 +257,13 @@ func StatusPageURL(healthAddr string) string {
 }
 
 // localAddress returns where this host reaches a listener. One on all interfaces is reached through loopback.
-func localAddress(host, port string) string {
+func localAddress(host, port string) string { return net.JoinHostPort(localHost(host), port) }
+
+func localHost(host string) string {
 	if host == "" || net.ParseIP(host).IsUnspecified() {
-		host = "127.0.0.1" // not localhost: a scratch image has no /etc/hosts
+		return "127.0.0.1" // not localhost: a scratch image has no /etc/hosts
 	}
-	return net.JoinHostPort(host, port)
+	return host
 }
 
 // do sends one request, and returns the status and the body of the response.
