@@ -2,6 +2,7 @@ package dedup
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -32,7 +33,7 @@ func (c *serverClocks) reading(ctx context.Context, server *redis.Client) (clock
 	}
 
 	sentAt := time.Now()
-	serverTime, err := server.Time(ctx).Result()
+	serverTime, err := readClock(ctx, server)
 	if err != nil {
 		return clockReading{}, err
 	}
@@ -40,6 +41,28 @@ func (c *serverClocks) reading(ctx context.Context, server *redis.Client) (clock
 	reading = clockReading{clock: serverTime.UnixMilli(), sent: sentAt}
 	c.update(address, reading)
 	return reading, nil
+}
+
+// errBadClock is like an error reply: a new connection does not help.
+const errBadClock = scriptError("the reply to TIME has more microseconds than a second, as from the Redis proxy of Envoy 1.40: " +
+	"point REDIS_URL at Redis itself, or pass its connections through as plain TCP")
+
+// readClock asks a server for its time. It refuses a reply that go-redis would read as a time decades ahead: claims are
+// written by this clock, and judged by the one that the script reads.
+func readClock(ctx context.Context, server *redis.Client) (time.Time, error) {
+	reply, err := server.Do(ctx, "time").Int64Slice()
+	if err != nil {
+		return time.Time{}, err
+	}
+	if len(reply) != 2 {
+		return time.Time{}, fmt.Errorf("the reply to TIME has %d numbers instead of 2", len(reply))
+	}
+
+	seconds, microseconds := reply[0], reply[1]
+	if microseconds >= time.Second.Microseconds() {
+		return time.Time{}, errBadClock
+	}
+	return time.Unix(seconds, 0).Add(time.Duration(microseconds) * time.Microsecond), nil
 }
 
 // update remembers the latest reading of the server at an address.

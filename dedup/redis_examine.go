@@ -98,7 +98,7 @@ func examineServer(ctx context.Context, node *redis.Client) (Server, error) {
 	server := Server{Address: node.Options().Addr}
 	for i := range samples {
 		start := time.Now()
-		serverTime, err := node.Time(ctx).Result()
+		serverTime, err := readClock(ctx, node)
 		if err != nil {
 			return server, err
 		}
