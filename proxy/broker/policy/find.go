@@ -2,8 +2,10 @@ package policy
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -25,10 +27,16 @@ const (
 
 	realm           = `realm="RabbitMQ Management"`
 	clusterNamePath = "cluster-name"
+
+	// accessDenied begins the reason in the 401 of a broker with management.disable_basic_auth, which names no realm. The
+	// rest is "basic auth disabled" on 3.10, and "no credentials" on 4.3.
+	accessDenied = "HTTP access denied: "
 )
 
 // ErrNoAPI is in the error of a request if RABBITMQ_MANAGEMENT_URL names no API and none was found. That is no fault.
 var ErrNoAPI = errors.New("no management API")
+
+var errOnlyTokens = errors.New("it accepts only tokens")
 
 // findAPI returns the address at which the broker's own API accepts the broker's login. current is the reloaded part of cfg.
 func findAPI(ctx context.Context, cfg *config.Config, current config.BrokerConfig) (management.Address, error) {
@@ -95,6 +103,9 @@ func searchHosts(
 		case errors.Is(g.err, management.ErrRefused): // all nodes have the same users
 			return management.Address{}, fmt.Errorf("tried %s, but %w. Give the user the tag management, "+
 				"or a token the scope rabbitmq.tag:management, and restart rabbitonce", tried, management.ErrRefused)
+		case errors.Is(g.err, errOnlyTokens):
+			return management.Address{}, fmt.Errorf("tried %s, but %w. Log in to the broker with a token "+
+				"that has the scope rabbitmq.tag:management", tried, errOnlyTokens)
 		}
 		failures = append(failures, fmt.Sprintf("%s (%v)", tried, g.err))
 	}
@@ -120,11 +131,29 @@ func (c *client) checkRealm(ctx context.Context) error {
 	}
 	defer response.Body.Close()
 
+	asksForLogin := response.StatusCode == http.StatusUnauthorized
 	challenges := strings.Join(response.Header.Values("WWW-Authenticate"), ",")
-	if response.StatusCode != http.StatusUnauthorized || !strings.Contains(challenges, realm) {
+
+	switch {
+	case asksForLogin && strings.Contains(challenges, realm):
+		return nil
+	case !asksForLogin || !strings.HasPrefix(reasonIn(response.Body), accessDenied):
 		return errors.New("another server answers")
+	case !broker.IsJWT(c.address.Password):
+		return errOnlyTokens
 	}
 	return nil
+}
+
+// reasonIn returns the reason in an error of the management API, or "" for any other body.
+func reasonIn(body io.Reader) string {
+	const maxError = 1 << 10
+
+	var refusal struct{ Reason string }
+	if err := json.NewDecoder(io.LimitReader(body, maxError)).Decode(&refusal); err != nil {
+		return ""
+	}
+	return refusal.Reason
 }
 
 // checkCluster fails unless the API belongs to the cluster that AMQP reaches. AMQP comes first, so that a wrong password
