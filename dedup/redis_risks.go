@@ -43,6 +43,14 @@ func (s Server) Risks() (risks []claimtable.Warning) {
 	return risks
 }
 
+// CertainRisks returns those of Risks against which nothing else can protect. Without persistence, records may survive
+// in the replicas of DEDUP_WAIT_REPLICAS, or in a log that a provider keeps unseen.
+func (s Server) CertainRisks(waitReplicas int) []claimtable.Warning {
+	s.Volatile = s.Volatile && waitReplicas == 0 && !s.Managed
+	s.Role = "" // an active replica is harmless if all replicas of rabbitonce use the same node
+	return s.Risks()
+}
+
 func (s Server) hasEvictionPolicy() bool { return s.Eviction != "" && s.Eviction != "noeviction" }
 
 // cacheCaveat precedes all advice for a server that may be a cache, because the advice as a whole would break it.

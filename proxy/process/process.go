@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"rabbitonce/dedup"
+	"rabbitonce/dedup/claimtable"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/binding"
 	"rabbitonce/proxy/broker/counting"
@@ -58,6 +59,8 @@ type Process struct {
 	replies     *reply.Sender // nil if no queue has REPLY_TO
 	draining    atomic.Bool
 	brokerAlarm atomic.Pointer[string] // nil unless the broker blocks publishers
+
+	storeRisks atomic.Pointer[[]claimtable.Warning] // see examineStore; may be nil
 }
 
 // New builds a Process. It does not connect to anything.

@@ -176,6 +176,7 @@ func (p *Process) completeSnapshot(s *status.Snapshot, index int) {
 	s.Recent = p.History.Recent(index)
 	s.Failures = p.Queues[index].RecentFailures()
 	s.Quotes = p.Queues[index].Quotes()
+	s.StoreRisks = p.storeRisksOf(settings)
 	s.Ordered = settings.Ordering.Enabled()
 	s.HasHealthPath = settings.Forward.HealthPath != ""
 }

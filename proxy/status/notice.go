@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"rabbitonce/dedup/claimtable"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/output/remedy"
@@ -35,6 +36,8 @@ type Snapshot struct {
 	Vhost    string
 	Ordered  bool
 	Replicas []Replica // nil unless they were read for the page
+
+	StoreRisks []claimtable.Warning `json:"-"` // the settings by which Redis forgets, if that repeats this queue's work
 
 	HasHealthPath bool
 	Quotes        forward.Quotes `json:"-"`
@@ -154,6 +157,7 @@ var Conditions = slices.Concat(holds, []Condition{
 	{"missing-id", SeverityWarning, missingIDObserved, "5-reference/message-ids.md#missing-ids"},
 	{"missing-id-chosen", SeverityInfo, missingIDChosen, "5-reference/message-ids.md#missing-ids"},
 	{"hint", SeverityWarning, settingHint, "3-run/troubleshooting.md#requests-fail"},
+	{"store-forgets", SeverityWarning, storeCanForget, "5-reference/stores.md#persistence-and-failover"},
 })
 
 // processConditions concern no queue.

@@ -163,3 +163,35 @@ func testPlannedFailover(t *testing.T, fail failover) {
 		d.Posts(messageID, 1)
 	}
 }
+
+// Catches: a green page over a Redis that forgets, and a warning for a setup that survives that.
+func TestARedisThatForgetsIsANotice(t *testing.T) {
+	t.Parallel()
+	const headline = "is set up to forget records"
+	evicts := []string{"--maxmemory", "50mb", "--maxmemory-policy", "allkeys-lru"}
+	managed := []string{"--rename-command", "CONFIG", "hidden"}
+
+	for name, c := range map[string]struct {
+		redis    testkit.RedisOptions
+		settings fixture.Env
+		warns    bool
+	}{
+		"no persistence":         {testkit.RedisOptions{Volatile: true}, nil, true},
+		"eviction at a provider": {testkit.RedisOptions{Volatile: true, Args: append(evicts, managed...)}, nil, true},
+		"an inbox":               {testkit.RedisOptions{Volatile: true, Args: evicts}, fixture.Env{"FORWARD_ON_UNKNOWN": "retry"}, false},
+		"a provider's own log":   {testkit.RedisOptions{Volatile: true, Args: managed}, nil, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := fixture.NewDeployment(t, nil)
+			r := d.Start(fixture.Env{"REDIS_URL": d.StartRedis(c.redis).URL}, fixture.DefaultPolicy(), c.settings)
+
+			r.WaitWarning("appendonly no") // the notice is ready before this line is logged
+			_, page, err := r.Get(d.Ctx, "/")
+			d.Must(err)
+			if strings.Contains(string(page), headline) != c.warns {
+				t.Errorf("the page should warn: %t\n%s", c.warns, page)
+			}
+		})
+	}
+}
