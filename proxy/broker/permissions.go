@@ -60,9 +60,7 @@ func NeededGrants(cfg *config.Config) Grants {
 		grants.addQueue(queue.Name, queue.Name) // configure shows its arguments, such as a TTL
 
 		for _, binding := range queue.Bind {
-			grants.write = append(grants.write, queue.Name)
-			grants.read = append(grants.read, binding.Exchange)
-			grants.exchanges = append(grants.exchanges, binding.Exchange)
+			grants = grants.Binding(queue.Name, binding.Exchange)
 		}
 
 		if queue.DeadLetterQueue != "" { // there is none with DEADLETTER_MODE=reject
@@ -91,6 +89,14 @@ func (g *Grants) addQueue(source, name string) {
 // Redriving returns a copy of g that may also read the queue named from.
 func (g Grants) Redriving(from string) Grants {
 	g.read = slices.Concat(g.read, []string{from})
+	return g
+}
+
+// Binding returns a copy of g that may also bind a queue to an exchange.
+func (g Grants) Binding(queue, exchange string) Grants {
+	g.write = slices.Concat(g.write, []string{queue})
+	g.read = slices.Concat(g.read, []string{exchange})
+	g.exchanges = slices.Concat(g.exchanges, []string{exchange})
 	return g
 }
 

@@ -153,6 +153,7 @@ func (w *wiring) build() (err error) {
 	}
 
 	w.guard = w.shared.Policies.Guard(w.cfg, w.shared.Cfg.Vhost(), w.log)
+	w.guard.CloseGapsWith(gapCloser{w}.run)
 	w.publisher = guardedPublisher{Publisher: w.shared.Publisher, guard: w.guard}
 	w.memory = w.bodyMemory()
 	w.handlers = new(delivery.Handlers)

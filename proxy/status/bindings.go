@@ -30,3 +30,17 @@ func bindingIsWrong(s *Snapshot) *Notice {
 		Said:      strings.Join(s.WrongBindings, "; "),
 	}
 }
+
+// retriesAreUnrouted returns a notice if the team's dead-letter exchange lacks a binding that no replica makes up for.
+func retriesAreUnrouted(s *Snapshot) *Notice {
+	if s.DroppedRetries == nil {
+		return nil
+	}
+
+	return &Notice{
+		What:      "the dead-letter exchange drops retried messages",
+		Meanwhile: "A message that has waited for a retry can be lost if the broker dead-letters it. Messages in the queue are processed.",
+		Remedy:    s.DroppedRetries.Remedy.Capitalized(),
+		Said:      s.DroppedRetries.What,
+	}
+}

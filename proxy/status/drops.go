@@ -2,6 +2,7 @@ package status
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -79,6 +80,12 @@ func (s *Snapshot) adviseRecovering(found *drops.Finding) remedy.Text {
 	const options = " If there are many, add a --rate that the service keeps up with, or the broker drops them again." + earlierStops
 	if len(r.KeptIn) == 1 {
 		return "When the queue is consumed again, run " + redriveDropped(found, r.KeptIn[0]) + "." + options
+	}
+
+	// The dead-letter queue is bound beside the team's queue, for retried messages.
+	if own := slices.Index(r.KeptIn, s.DeadLetterQueue); own >= 0 && len(r.KeptIn) == 2 {
+		return "When the queue is consumed again, run " + redriveDropped(found, r.KeptIn[1-own]) +
+			" and " + redriveDropped(found, r.KeptIn[own]) + "." + options
 	}
 
 	return remedy.Sprintf("Find the queue that is bound to the exchange %q: ", r.Exchange) +

@@ -148,6 +148,7 @@ var Conditions = slices.Concat(holds, []Condition{
 	{"not-moving", SeverityStopped, notMoving, "runbooks/RabbitonceNotMoving.md"},
 	{"falling-behind", SeverityWarning, fallingBehind, "runbooks/RabbitonceFallingBehind.md"},
 	{"dropped", SeverityWarning, brokerMayHaveDropped, "5-reference/expiry.md#while-the-queue-is-stopped"},
+	{"unrouted-retries", SeverityWarning, retriesAreUnrouted, "5-reference/rabbitmq.md#your-dead-letter-exchange"},
 	{"expired-calls", SeverityWarning, callsExpire, "5-reference/expiry.md#calls-that-expire-before-their-turn"},
 	{"shared-id", SeverityWarning, sharedIDs, "2-adopt/conflicts.md#conflicts"},
 	{"empty-body", SeverityWarning, emptyBodySkipped, "5-reference/message-ids.md#empty-bodies"},

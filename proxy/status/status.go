@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup/advice"
+	"rabbitonce/proxy/broker/policy"
 	"rabbitonce/proxy/status/backlog"
 	"rabbitonce/proxy/status/drops"
 	"rabbitonce/proxy/status/failure"
@@ -110,6 +111,8 @@ type Queue struct {
 
 	Warnings []string `json:"warnings,omitempty"` // how the broker can delete messages
 	Refused  string   `json:"refused,omitempty"`  // the policy under which an ordered queue is not processed
+
+	DroppedRetries *policy.Danger `json:"-"` // the one of Warnings that has a notice, or nil
 
 	SetupWarnings []string `json:"setup_warnings,omitempty"` // the standing warnings of the queue
 

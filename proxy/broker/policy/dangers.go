@@ -40,7 +40,12 @@ type dangerFinder struct {
 
 	// sparing leaves out what only another program can cause, and policies that may not apply. It keeps a sound setup quiet
 	// whose operator has not asked for its policies.
-	sparing bool
+	sparing    bool
+	gapCanLose bool // see Verdict.gapCanLose
+
+	// Only for the source queue, its dead-letter queue and its wait queues:
+	cfg   *config.Queue
+	known Broker
 
 	found []Danger
 }
@@ -177,8 +182,11 @@ func (f *dangerFinder) checkDeadLetterTTL() {
 	// With its own dead-letter exchange, DEADLETTER_QUEUE may be the team's delay queue, which needs its TTL. Dead letters
 	// would vanish behind it, because their key is the queue's name, or else return and fail for ever.
 	_, hasExchange := f.queue.deadLetterTarget()
-	if hasExchange && f.role == roleDeadLetters {
-		if ttl.policy != nil && ttl.policy.isOnlyFor(f.queue.Name) { // no command to paste before that is decided
+	if hasExchange && f.role == roleDeadLetters && !f.sharesExchangeWithSource(ttl) {
+		// No command to paste before that is decided.
+		if f.canShield(ttl) {
+			remedy = f.adviseNarrowing()
+		} else if ttl.policy != nil && ttl.policy.isOnlyFor(f.queue.Name) {
 			remedy = "remove the key from the policy"
 		}
 		remedy = "dead letters need a queue that keeps them. If this is a delay queue of your own, leave it as it is: " +
@@ -187,6 +195,18 @@ func (f *dangerFinder) checkDeadLetterTTL() {
 
 	effect := fmt.Sprintf("dead letters are kept for only %v, so a backlog that a broken service rejects can expire there", ttl.duration())
 	f.warn(ttl, effect, remedy)
+}
+
+// sharesExchangeWithSource reports whether the queue's TTL and dead-letter exchange both come from a policy that is meant for
+// the source queue. They then do not show a delay queue.
+func (f *dangerFinder) sharesExchangeWithSource(ttl setting) bool {
+	policy := ttl.policy
+	if policy == nil || policy != f.queue.exchangeSetting().policy {
+		return false
+	}
+
+	_, coversSource := f.rulesUnder(policy, f.cfg.Name)
+	return coversSource
 }
 
 // adviseMovingDeadLetters selects only rabbitonce's reasons. The broker's dead letters in a delay queue are the team's

@@ -9,7 +9,7 @@
 // stops no queue that drops messages.
 //
 // A reading includes the exchanges, bindings and queues behind a source queue's dead-letter exchange. [Verdict.Routes]
-// follows a routing key through them, without a request.
+// follows a routing key through them, without a request. Where they drop retried messages, a replica closes that [RetryGap].
 //
 // The Reader also asks for the members of the queues, which package members judges.
 //

@@ -24,6 +24,9 @@ type Guard struct {
 	verdict atomic.Pointer[Verdict]
 	members atomic.Pointer[members.Reading] // nil until the first reading
 
+	readSoon  chan<- struct{}       // nil if no reading will come
+	closeGaps func(context.Context) // owned by Reader.Run; nil once it runs
+
 	contents    contents
 	deadLetters *capacity // nil if no reading will come
 
@@ -85,20 +88,23 @@ func (g *Guard) AwaitReading(ctx context.Context) error {
 
 // AwaitOrdering waits while a policy forbids ORDERING.
 func (g *Guard) AwaitOrdering(ctx context.Context) error {
-	for g.OrderingRefusal() != nil {
+	return g.await(ctx, func() bool { return g.OrderingRefusal() == nil })
+}
+
+// await waits until the verdict meets a condition.
+func (g *Guard) await(ctx context.Context, isMet func() bool) error {
+	for {
 		g.mu.Lock()
 		changed := g.changed
 		g.mu.Unlock()
 
-		// Check again, because the verdict may have changed before we got the channel.
-		if g.OrderingRefusal() == nil {
-			break
+		if isMet() { // only now, so that no later change is missed
+			return nil
 		}
 		if err := wait.For(ctx, changed); err != nil {
 			return err
 		}
 	}
-	return nil
 }
 
 // OrderingRefusal returns the danger that forbids ORDERING, or nil.
@@ -115,7 +121,7 @@ func (g *Guard) update(change func()) {
 	current := Judge(g.reading, g.queue, g.broker)
 	previous := g.verdict.Swap(current)
 
-	close(g.changed) // wakes AwaitOrdering
+	close(g.changed) // wakes await
 	g.changed = make(chan struct{})
 
 	for _, danger := range previous.Dangers {

@@ -42,6 +42,7 @@ type Reader struct {
 	log      *slog.Logger
 	guards   []*Guard
 	ready    chan struct{} // closed after the first try, or startWait; nil without a configured address
+	readSoon chan struct{} // ends the pause between two readings
 	warnings *warning.Board
 
 	// Owned by Run.
@@ -59,7 +60,7 @@ func NewReader(
 	cfg *config.Config, depths ReadDepths, log *slog.Logger, warnings *warning.Board, registerer prometheus.Registerer,
 ) *Reader {
 	metrics := promauto.With(registerer)
-	r := &Reader{cfg: cfg, depths: depths, log: log, warnings: warnings}
+	r := &Reader{cfg: cfg, depths: depths, log: log, readSoon: make(chan struct{}, 1), warnings: warnings}
 	r.dangers = metrics.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "rabbitonce_queue_danger",
 		Help: "1 for each policy key or argument by which the broker can lose or reorder messages.",
@@ -93,6 +94,7 @@ func (r *Reader) Guard(queue *config.Queue, vhost string, log *slog.Logger) *Gua
 
 	guard.gauge = r.dangers
 	guard.ready = r.ready
+	guard.readSoon = r.readSoon
 	guard.deadLetters = r.capacityOf(queue.DeadLetterQueue)
 	guard.update(func() { guard.broker.HasAPI = r.isConfigured() })
 
@@ -144,6 +146,7 @@ func (r *Reader) Run(ctx context.Context) {
 		if err == nil {
 			cached = reading
 			successes++
+			r.startClosingGaps(ctx, &watching)
 		}
 
 		if ctx.Err() == nil { // an error during the shutdown is no outage
@@ -155,7 +158,12 @@ func (r *Reader) Run(ctx context.Context) {
 		if successes == 0 {
 			delay = startupDelay.Next()
 		}
-		_ = wait.Sleep(ctx, delay) // fails only if ctx has ended, which ends the loop
+
+		select {
+		case <-time.After(delay):
+		case <-r.readSoon:
+		case <-ctx.Done():
+		}
 	}
 }
 

@@ -15,7 +15,8 @@ import (
 
 // Only one policy applies to a queue, so a second one would replace the user's. A remedy therefore prints the policy in
 // force with one key changed. It does so only if the policy is for that queue alone: another queue can depend on any
-// key, as a delay queue does on its TTL. No remedy makes a queue refuse messages that others publish to it.
+// key, as a delay queue does on its TTL. For our own queues, see shield.go. No remedy makes a queue refuse messages that
+// others publish to it.
 
 // Redeclare starts the remedy for an argument, which the broker cannot change in an existing queue. Deleting a queue
 // deletes its bindings too, and the broker drops what is published or due for a retry until they are back.
@@ -63,6 +64,9 @@ func (f *dangerFinder) adviseRemoving(s setting) remedy.Text {
 	if s.policy == nil {
 		return f.adviseRedeclaring() + "without x-" + remedy.Prose(s.key)
 	}
+	if f.canShield(s) {
+		return f.adviseShield(s)
+	}
 
 	otherKeys := maps.Clone(s.policy.Definition)
 	delete(otherKeys, s.key)
@@ -101,6 +105,9 @@ func (f *dangerFinder) adviseDeleting(policy *Policy) remedy.Text {
 func (f *dangerFinder) adviseChanging(s setting, value any) remedy.Text {
 	if s.policy == nil {
 		return remedy.Sprintf("%swith x-%s %v", f.adviseRedeclaring(), s.key, value)
+	}
+	if f.canShield(s) {
+		return f.adviseShield(s)
 	}
 	if !s.policy.isOnlyFor(f.queue.Name) {
 		return f.adviseOwnPolicy(s, fmt.Sprintf("%s %v", s.key, value))

@@ -52,7 +52,7 @@ func (f *dangerFinder) reliesOnExchange(rejectMode bool) bool {
 
 // sparesRoutes reports whether the routes of that exchange are left out. A target that AMQP shows to be missing never is.
 func (f *dangerFinder) sparesRoutes(rejectMode bool) bool {
-	return f.sparing && !f.reliesOnExchange(rejectMode) && !f.queue.TargetMissing
+	return f.sparing && !f.reliesOnExchange(rejectMode) && !f.gapCanLose && !f.queue.TargetMissing
 }
 
 // checkSourceLimits warns of a TTL or a length limit on the source queue, unless the dead-letter exchange keeps the
@@ -149,21 +149,26 @@ func (f *dangerFinder) reportGap(gap gap, keys []string, rejectMode bool) {
 	// With a dead-letter routing key (HasKey), all dead letters take the same route.
 	affectsEveryMessage := target.HasKey || targetRoutesNothing
 
+	dropsRetries := !affectsEveryMessage && slices.Contains(keys, f.queue.Name)
+
 	cause := gap.describe(keys)
 	if affectsEveryMessage {
 		cause = "that leads to no queue, because " + cause
-	} else if slices.Contains(keys, f.queue.Name) {
+	} else if dropsRetries {
 		cause = describeReturnKey(f.queue.Name) + ", and " + cause
 	}
 
-	remedy := remedy.Prose(f.adviseClosingGap(gap, keys))
-	if !rejectMode {
-		effect := ", so the broker drops such a message if it expires, exceeds a limit or is rejected by another consumer"
-		f.warn(f.queue.exchangeSetting(), cause+effect, remedy)
-		return
+	effect := "the broker drops such a message if it expires, exceeds a limit or is rejected by another consumer"
+	if rejectMode {
+		effect = wouldDrop
 	}
 
-	danger := f.newDanger(f.queue.exchangeSetting(), cause+", so "+wouldDrop, remedy)
+	danger := f.newDanger(f.queue.exchangeSetting(), cause+", so "+effect, remedy.Prose(f.adviseClosingGap(gap, keys)))
+	danger.dropsRetries = dropsRetries
+	if !rejectMode {
+		f.found = append(f.found, danger)
+		return
+	}
 	f.refuse(danger, Rejecting, "Such dead letters wait, unless rabbitonce can publish them with their original key")
 }
 

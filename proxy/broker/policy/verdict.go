@@ -26,6 +26,8 @@ type Danger struct {
 
 	What   string
 	Remedy remedy.Text
+
+	dropsRetries bool // see Verdict.DroppedRetries
 }
 
 func (d Danger) Error() string { return d.What + ": " + d.Remedy.String() }
@@ -38,8 +40,11 @@ type Verdict struct {
 	Dangers []Danger
 
 	Retention Retention // of the source queue
+	RetryGap  *RetryGap // nil if there is none
 
+	queue         *config.Queue
 	reading       *Reading
+	expected      *Reading     // see expectedReading
 	sources       []queueRules // those that may be in force on the source queue
 	awaitsReading bool         // only the first reading can show a dead-letter exchange
 
@@ -57,7 +62,8 @@ type Broker struct {
 	OtherConsumers bool // the source queue is ordered, and has consumers outside this process
 	LostConsumer   bool // one of those may be a consumer that this process has lost
 
-	Gaps []members.Gap // these come from the management API
+	Gaps    []members.Gap // these come from the management API
+	Attempt Attempt       // to close the RetryGap, if there is one
 }
 
 // declared returns what AMQP has shown of a queue, which may be nothing but its name.
@@ -70,7 +76,7 @@ func (b Broker) declared(name string) Declared {
 // Judge returns the limits and dangers of a source queue, its dead-letter queue and its wait queues.
 // It combines what the management API has shown (reading, which may be nil) with what AMQP has shown (known).
 func Judge(reading *Reading, cfg *config.Queue, known Broker) *Verdict {
-	verdict := &Verdict{Limits: map[string]Limits{}, reading: reading}
+	verdict := &Verdict{Limits: map[string]Limits{}, queue: cfg, reading: reading}
 	verdict.addSource(cfg, known)
 
 	if cfg.DeadLetterQueue != "" {
@@ -95,12 +101,17 @@ func Judge(reading *Reading, cfg *config.Queue, known Broker) *Verdict {
 func (v *Verdict) addSource(cfg *config.Queue, known Broker) {
 	queue := known.declared(cfg.Name)
 	v.sources, _ = v.reading.rulesOf(queue, known.Version)
+	v.RetryGap = v.findRetryGap(cfg)
+	v.expected = v.expectedReading(known.Attempt)
+
 	v.addQueue(queue, roleSource, known, func(f *dangerFinder) {
+		f.gapCanLose = v.gapCanLose(known.Attempt)
 		f.checkSource(cfg)
 		if known.OtherConsumers {
 			f.checkOtherConsumers(known.LostConsumer)
 		}
 	})
+	v.explainOpenGap(known.Attempt)
 	v.Retention = v.retention()
 
 	// If no argument names a dead-letter exchange, rejects wait for the first reading to show whether a policy does.
@@ -146,7 +157,9 @@ func (v *Verdict) addQueue(queue Declared, role role, known Broker, check func(*
 			role:    role,
 			limits:  limits,
 			source:  v.Source,
-			reading: v.reading,
+			reading: v.expected,
+			cfg:     v.queue,
+			known:   known,
 			vhost:   known.Vhost,
 			guessed: guessed,
 			sparing: v.reading.isUnasked() && !known.Thorough,

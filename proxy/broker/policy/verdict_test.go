@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -229,17 +230,20 @@ func TestRemedies(t *testing.T) {
 }
 
 func TestNoRemedyChangesAPolicyForOtherQueues(t *testing.T) {
+	const shield = "--apply-to queues rabbitonce-orders "
 	const parks = `{"dead-letter-exchange":"bound","message-ttl":9}`
 	for name, c := range map[string]struct {
 		situation
 		want []string // a part of each remedy
 	}{
-		"a prefix":             {under(`p ^orders 0 {"expires":9}`), []string{"leaves out orders and", "leaves out orders.dead", "leaves out orders.wait.30s"}},
+		"a prefix":             {under(`p ^orders 0 {"expires":9}`), []string{"leaves out orders and", shield, shield}},
 		"an operator policy":   {under(`op . 0 {"message-ttl":9}`), []string{"leaves out orders and", "leaves out orders.dead"}},
 		"the exchange's queue": {under(`p ^(orders|parking)$ 0 ` + parks), []string{"^parking$, a higher priority and no message-ttl"}},
-		"all dead letters":     {under(`p dead 0 {"message-ttl":9}`), []string{"leaves out orders.dead"}},
-		"a length limit":       {under(`p ^orders 0 {"dead-letter-exchange":"bound","max-length":5}`), []string{"leaves out orders.dead"}},
-		"an overflow":          {under(`p ^orders 0 {"overflow":"drop-head"}`), []string{"leaves out orders.wait.30s"}},
+		"all dead letters":     {under(`p dead 0 {"message-ttl":9}`), []string{shield}},
+		"a length limit":       {under(`p ^orders 0 {"dead-letter-exchange":"bound","max-length":5}`), []string{shield}},
+		"an overflow":          {under(`p ^orders 0 {"overflow":"drop-head"}`), []string{shield}},
+		"an unknown pattern":   {under(`p dead(?!x) 0 {"expires":9}`), []string{"out orders and", "out orders.dead", "out orders.wait"}},
+		"a delay queue":        {under(`p dead 0 ` + parks), []string{"leaves out orders.dead"}},
 		"a delivery limit":     {under(`p s$ 0 {"delivery-limit":1}`), []string{"^orders$, a higher priority and delivery-limit 20"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -249,8 +253,62 @@ func TestNoRemedyChangesAPolicyForOtherQueues(t *testing.T) {
 			}
 			for i, d := range dangers {
 				must.Contain(t, d.Remedy.String(), c.want[i])
-				must.Omit(t, d.Remedy.String(), "rabbitmqctl", "reject-publish")
+				if c.want[i] != shield {
+					must.Omit(t, d.Remedy.String(), "rabbitmqctl", "reject-publish")
+				}
 			}
+		})
+	}
+}
+
+func TestOneShieldEndsAllDangersOfASharedPolicy(t *testing.T) {
+	const (
+		all      = `rabbitonce-orders ^(orders\.dead|orders\.wait\.[0-9][0-9.hms]*)$ `
+		harmless = `{"overflow":"reject-publish"}`
+	)
+
+	for name, c := range map[string]struct {
+		situation
+		want string // as in situation.policies
+	}{
+		"every danger": {
+			under(`p .* 0 {"message-ttl":9,"expires":9,"max-length":9,"max-length-bytes":9,"overflow":"drop-head","delayed-retry-type":"all"}`),
+			all + "100 " + harmless,
+		},
+		"other keys stay": {
+			under(`p ^orders 500 {"message-ttl":9,"dead-letter-exchange":"bound","delivery-limit":-1,"target-group-size":3}`),
+			all + `501 {"dead-letter-exchange":"bound","delivery-limit":-1,"overflow":"reject-publish","target-group-size":3}`,
+		},
+		"a delivery limit": {under(`p .* 0 {"delivery-limit":9}`), all + `100 {"delivery-limit":-1,"overflow":"reject-publish"}`},
+		"no -1 before 4.0": {under(`p .* 0 {"delivery-limit":9}`).on(310), all + "100 " + harmless},
+		"wait queues with a policy of their own": {
+			under(`p .* 0 {"message-ttl":9}`, `q wait 1 {"target-group-size":3}`), `rabbitonce-orders ^(orders\.dead)$ 100 ` + harmless,
+		},
+		"reject mode": {
+			under(`p orders. 0 {"expires":9}`).set("DEADLETTER_MODE=reject"),
+			`rabbitonce-orders-wait ^(orders\.wait\.[0-9][0-9.hms]*)$ 100 ` + harmless,
+		},
+		"long work": {
+			under(`p orders.w 0 {"expires":9}`).set("FORWARD_WORK_MAX=1h"),
+			`rabbitonce-orders-wait ^(orders\.wait\.[0-9][0-9.hms]*|orders\.work)$ 100 ` + harmless,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			words := strings.Fields(c.want)
+			want := fmt.Sprintf("rabbitmqctl set_policy -p shop --priority %s --apply-to queues %s '%s' '%s'",
+				words[2], words[0], words[1], words[3])
+			ofOwnQueues := func(s situation) []Danger {
+				return slices.DeleteFunc(s.judge(t).Dangers, func(d Danger) bool { return !strings.HasPrefix(d.Queue, "orders.") })
+			}
+
+			before := ofOwnQueues(c.situation)
+			must.Equal(t, "has dangers", true, len(before) > 0)
+			for _, danger := range before {
+				must.Equal(t, danger.What, want, danger.Remedy.Commands()[0])
+			}
+
+			c.policies = append(c.policies, c.want)
+			must.Equal(t, "dangers under the shield", 0, len(ofOwnQueues(c.situation)))
 		})
 	}
 }

@@ -18,12 +18,14 @@ func checkBroker(ctx context.Context, cfg *config.Config) []finding {
 	client := broker.New(cfg)
 	endpoints, _ := config.ParseBrokerURL(cfg.RabbitMQURL.Reveal()) // validated above
 
+	grants := broker.NeededGrants(cfg) // checkQueues adds what only the management API shows
+
 	var checks []checkFunc
 	for _, endpoint := range endpoints {
 		checks = append(checks, func() []finding { return []finding{checkHost(ctx, cfg, client, endpoint)} })
 	}
 	if !cfg.PublishesOnly() {
-		checks = append(checks, func() []finding { return checkQueues(ctx, cfg, client) })
+		checks = append(checks, func() []finding { return checkQueues(ctx, cfg, client, &grants) })
 	}
 	if cfg.Publish.Enabled() {
 		checks = append(checks, func() []finding { return checkTargets(ctx, cfg.Publish.To, client) })
@@ -34,7 +36,7 @@ func checkBroker(ctx context.Context, cfg *config.Config) []finding {
 	for _, f := range findings {
 		lacksPermission := f.refusedUser != ""
 		if lacksPermission {
-			grant := broker.NeededGrants(cfg).Remedy(cfg.Vhost(), f.refusedUser)
+			grant := grants.Remedy(cfg.Vhost(), f.refusedUser)
 			return append(findings, findingSubject("permissions").info("to grant all required permissions %s", grant))
 		}
 	}
@@ -68,7 +70,8 @@ func checkHost(ctx context.Context, cfg *config.Config, client *broker.Broker, e
 }
 
 // checkQueues checks every consumed queue with its policies, and that retries and dead letters can be published.
-func checkQueues(ctx context.Context, cfg *config.Config, client *broker.Broker) []finding {
+// It updates grants by those policies.
+func checkQueues(ctx context.Context, cfg *config.Config, client *broker.Broker, grants *broker.Grants) []finding {
 	const subject = findingSubject("queues")
 
 	broker.AvoidCutOffHosts(ctx, client, forChecking, countedQueues(cfg)...)
@@ -84,6 +87,7 @@ func checkQueues(ctx context.Context, cfg *config.Config, client *broker.Broker)
 	conn, disconnectBetter := findBetterNode(ctx, cfg, client, conn, members)
 	defer disconnectBetter()
 	version := broker.VersionNumber(broker.ServerVersion(conn))
+	*grants = policies.NeededGrants(cfg, version)
 
 	exists := config.QueueExists(func(queue string) (bool, error) { return broker.HasQueue(conn, queue) }).Remembered()
 

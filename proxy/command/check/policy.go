@@ -99,6 +99,14 @@ func (c *queueCheck) checkDangers() (findings []finding) {
 	}
 	verdict := policy.Judge(c.policies, &c.queue, brokerFacts)
 
+	if verdict.RetryGap.MayBind() {
+		attempt, aboutBinding := c.foreseeAttempt(verdict.RetryGap)
+		findings = append(findings, aboutBinding...)
+
+		brokerFacts.Attempt = attempt
+		verdict = policy.Judge(c.policies, &c.queue, brokerFacts)
+	}
+
 	for _, danger := range verdict.Dangers {
 		subject := c.subjectOf(danger.Queue)
 		processWouldRefuse := danger.Refused != 0

@@ -25,6 +25,8 @@ type queueCheck struct {
 	policies *policy.Reading            // nil if the management API was not read
 	members  members.Reading            // likewise
 	declared map[string]policy.Declared // the queues that the checks have found so far, by name
+
+	consumers int // of the source queue, once it has been checked
 }
 
 // run performs all checks of the queue, one after another.
@@ -71,6 +73,7 @@ func (c *queueCheck) checkSource() []finding {
 	if err != nil {
 		return []finding{subject.failWith(err)}
 	}
+	c.consumers = consumers
 
 	queueType, err := broker.QueueType(c.conn, name)
 	if err != nil {
@@ -243,7 +246,7 @@ func (c *queueCheck) checkDeadLetterQueue() []finding {
 	queueType, err := broker.QueueType(c.conn, name)
 	if brokerErr, ok := errors.AsType[*broker.Error](err); ok && brokerErr.Refused != nil {
 		user := brokerErr.Refused.User
-		grant := broker.NeededGrants(c.cfg).Redriving(name).Remedy(c.cfg.Vhost(), user)
+		grant := c.policies.NeededGrants(c.cfg, c.version).Redriving(name).Remedy(c.cfg.Vhost(), user)
 		return append(findings, subject.info(
 			"the user %s may not read it, which %s requires. To allow that too %s", user, remedy.Quoted("`rabbitonce redrive`"), grant))
 	}

@@ -17,6 +17,7 @@ func (l *Loop) AddStatus(s *status.Queue) {
 	s.Refused = output.ErrText(l.Guard.OrderingRefusal())
 	s.QueuesDown = l.Guard.QueuesDown()
 	s.WrongBindings = l.Guard.BindingMistakes()
+	s.DroppedRetries = l.Guard.Verdict().DroppedRetries()
 }
 
 // AddStatus adds the consumer, its brake, and the messages that wait. s.Paused must be set.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/dedup/claimtable"
 	"rabbitonce/forward"
 	"rabbitonce/forward/proxyprobe"
 	"rabbitonce/proxy/broker/policy"
@@ -89,6 +90,18 @@ func conditionCases() map[string]conditionCase {
 			func(s snapshot) { s.WrongBindings = []string{"shop/orders*"} },
 			"wrong-binding", consumed,
 			[]string{"match no message", "shop/orders*"},
+		},
+		"unrouted retries": {
+			func(s snapshot) { s.DroppedRetries = &policy.Danger{What: "dlx has no binding", Remedy: "bind failed"} },
+			"unrouted-retries", consumed,
+			[]string{"drops retried messages", "dlx has no binding", "Bind failed"},
+		},
+		"a store that forgets": {
+			func(s snapshot) {
+				s.StoreRisks = []claimtable.Warning{{Cause: "appendonly no", Remedy: "set appendonly yes"}}
+			},
+			"store-forgets", consumed,
+			[]string{"forget records", "appendonly no", "Set appendonly yes."},
 		},
 		"refused renewal": {
 			func(s snapshot) { s.RefusedLogin = "status 401 (invalid_client)" },

@@ -62,8 +62,8 @@ func TestPolicyRemediesKeepTheOtherKeys(t *testing.T) {
 		"dead-letter-exchange": "", "dead-letter-routing-key": graveyard, "delivery-limit": 50, "expires": 3_600_000, "max-length": 100,
 	}
 	underPolicy(d, `(\.dead)?$`, definition)
-	if command := advisedPolicyCommand(d, d.WithPolicies()); command != "" {
-		t.Fatalf("for a policy of several queues, check advises: %s", command)
+	if command := advisedPolicyCommand(d, d.WithPolicies()); !strings.Contains(command, " rabbitonce-"+d.Queue+" ") {
+		t.Fatalf("for a policy of several queues, check advises no policy of our own, but: %s", command)
 	}
 
 	underPolicy(d, "$", definition)

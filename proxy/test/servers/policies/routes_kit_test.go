@@ -150,6 +150,19 @@ func (r routing) runAdvisedCommand(advice string) {
 	follow(r.Deployment, r.full(command))
 }
 
+// startIdleConsumer is another program on the source queue, until stop is called.
+func (r routing) startIdleConsumer() (stop func()) {
+	channel, disconnect := r.OpenChannel()
+	_, err := channel.Consume(r.Queue, "worker", false, false, false, false, nil)
+	r.Must(err)
+	r.WaitConsumers(r.Queue, 1)
+
+	return func() {
+		disconnect()
+		r.WaitConsumers(r.Queue, 0)
+	}
+}
+
 func (r routing) publishFresh(id string) {
 	r.Must(r.Client.Publish(r.Ctx, testkit.Message{Exchange: r.full("orders-work"), RoutingKey: "created", Publishing: fixture.Message(id)}))
 }

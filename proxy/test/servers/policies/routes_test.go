@@ -34,6 +34,7 @@ func TestRouteAdviceEndsTheLoss(t *testing.T) {
 		build   func(routing)
 		rejects bool
 		noAPI   bool
+		beside  bool     // another program consumes, so no replica binds its dead-letter queue
 		says    []string // check has all, and the log the first
 		omits   []string
 		follow  func(r routing, advice string) // default: add the advised bindings
@@ -53,15 +54,17 @@ func TestRouteAdviceEndsTheLoss(t *testing.T) {
 				r.setPolicy("orders", "^orders$", 0, fixture.Object{dlxKey: "orders-dlx"})
 				r.addDeadLetterExchange("topic", "created.#")
 			},
-			says: []string{bindName, "warn queue orders", "rejected by another consumer"},
+			beside: true,
+			says:   []string{bindName, "warn queue orders", "rejected by another consumer"},
 		},
 		"bound by the original key, TTL": {
 			build: func(r routing) {
 				r.addSource(fixture.Object{dlxKey: "orders-dlx", "message-ttl": 100})
 				r.addDeadLetterExchange("direct", "created")
 			},
-			says: []string{`no dead-letter exchange keeps it if its routing key is "orders"`, bindName},
-			then: keepsExpired,
+			beside: true,
+			says:   []string{`no dead-letter exchange keeps it if its routing key is "orders"`, bindName},
+			then:   keepsExpired,
 		},
 		"TTL without an exchange": {
 			build: func(r routing) { r.addSource(fixture.Object{"message-ttl": 100}) },
@@ -144,8 +147,8 @@ func TestRouteAdviceEndsTheLoss(t *testing.T) {
 				r.addDeadLetterExchange("fanout", "")
 				r.setPolicy("orders", `^orders($|\.)`, 0, fixture.Object{dlxKey: "orders-dlx", "max-length": 5, "overflow": "drop-head"})
 			},
-			says:  []string{"every publisher uses confirms and resends", "leaves out orders.dead", "leaves out orders.wait."},
-			omits: []string{"rabbitmqctl"},
+			says:  []string{"every publisher uses confirms and resends", "leave the shared policy as it is", "queues rabbitonce-orders "},
+			omits: []string{"queues orders "},
 			follow: func(r routing, _ string) {
 				r.setPolicy("orders", "^orders$", 0, fixture.Object{dlxKey: "orders-dlx", "max-length": 5, "overflow": "drop-head"})
 			},
@@ -187,11 +190,18 @@ func TestRouteAdviceEndsTheLoss(t *testing.T) {
 			c.build(r)
 			settings := r.routeSettings(c.rejects, !c.noAPI)
 
+			stopOther := func() {}
+			if c.beside {
+				stopOther = r.startIdleConsumer()
+			}
+
 			advice := r.wantDangers(settings, c.says...)
 			must.Omit(t, advice, c.omits...)
 			replica := r.Start(settings)
 			r.logsDanger(replica, c.says[0])
 			replica.Terminate()
+			stopOther()
+			must.Omit(t, replica.Logs.Text(), gapClosed)
 
 			if c.follow == nil {
 				c.follow = routing.addAdvisedBindings

@@ -25,6 +25,7 @@ func TestTheMigrationGuideFitsEachConsumer(t *testing.T) {
 		"it publishes failures under their key": migrateARepublishingConsumer,
 		"its delay queue is listed":             migrateWithADelayQueue,
 		"it has its own orders.dead":            migrateWithOwnDeadLetters,
+		"it stopped before rabbitonce began":    rollBackAfterRabbitonceHasBound,
 		"it has no inbox":                       migrateWithoutAnInbox,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -115,6 +116,25 @@ func migrateARepublishingConsumer(t *testing.T) {
 	m.skipDuplicates()
 	m.rollBack()
 	m.cleanUp("orders.dead")
+	m.wantEachDoneOnceOrKept()
+}
+
+// The team has never bound its error queue by the queue's name, so rabbitonce has bound its own. After the rollback, the
+// consumer's failures must reach the error queue, and that alone.
+func rollBackAfterRabbitonceHasBound(t *testing.T) {
+	m := newTeam(t, &books{hasInbox: true}, ".failed")
+	m.declareSource(amqp.Table{"x-dead-letter-exchange": m.topology.DeadLetterExchange})
+	m.declareBehind(m.topology.DeadLetterExchange, amqp.ExchangeDirect, m.errorQueue, nil)
+
+	m.restart()
+	m.sidecar.WaitLog(gapClosed)
+	m.trade()
+
+	m.guide.turnTo(rollbackPage, "## Before you begin")
+	m.guide.run(m.guide.next("sh"), nil)
+
+	m.rollBack()
+	m.cleanUp("orders.dead") // waits until that queue is empty
 	m.wantEachDoneOnceOrKept()
 }
 

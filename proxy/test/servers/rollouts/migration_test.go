@@ -19,7 +19,10 @@ import (
 	"rabbitonce/proxy/test/kit/testkit"
 )
 
-const forwardedWithoutID = "messages without an ID are forwarded without deduplication"
+const (
+	forwardedWithoutID = "messages without an ID are forwarded without deduplication"
+	gapClosed          = "the dead-letter queue is bound, to keep retried messages that the broker dead-letters"
+)
 
 // Every block of the page is used as it is written, in its order.
 func TestTheMigrationGuideLosesNoOrder(t *testing.T) {
@@ -70,6 +73,9 @@ func TestTheMigrationGuideLosesNoOrder(t *testing.T) {
 	orders.publishWithResends()
 	orders.awaitAll()
 	sidecar.WaitMetric(`rabbitonce_deliveries_total{outcome="duplicate",queue="{queue}"}`, 1)
+
+	guide.next("sh") // only if rabbitonce has bound its dead letters, as in TestTheMigrationGuideFitsEachConsumer
+	must.Omit(t, sidecar.Logs.Text(), gapClosed)
 
 	// Back: 1. Return to observe mode. The handler leaves retries and dead letters behind.
 	guide.configure()

@@ -22,7 +22,7 @@ import (
 //
 //   - A message that has passed a wait queue and is then dead-lettered ends in a queue, unless a warning named the missing binding
 //     or the cycle beforehand. No warning excuses the loss of a message that the program rejects itself.
-//   - A sound setup gets no warning.
+//   - A sound setup gets no warning. Nor does one whose only gap the program closes, by binding its dead-letter queue.
 //   - Following the remedies ends the warnings and all loss, and the team's own rejects arrive where they did before.
 func TestRetriedMessageSurvivesATeamsDeadLetterExchange(t *testing.T) {
 	for i, c := range teamCases() {
@@ -42,7 +42,7 @@ func (c teamCase) runStages(t *testing.T) {
 	c.run(t, "as it is", func(team *team) {
 		team.retryAndEnd(true)
 		warned = len(team.Logged(policy.RiskMessage)) > 0
-		if c.isSound() {
+		if c.isSound() || c.isMended() {
 			team.WantLogged(0, policy.RiskMessage)
 		}
 	})
@@ -110,6 +110,11 @@ func (c teamCase) isSound() bool {
 		return false
 	}
 	return c.topology.anyKey || c.fixedKey == failedQueue
+}
+
+func (c teamCase) isMended() bool {
+	routesByKey := !c.isSound() && !c.topology.loops && !c.topology.broken && c.topology.exchange != ""
+	return routesByKey && c.fixedKey == "" && !c.ending.rejects
 }
 
 // team owns the broker's topology, and has a consumer of its own.
@@ -217,6 +222,9 @@ func (team *team) retryAndEnd(warningsExcuse bool) {
 	}
 	if team.isSound() {
 		team.Want("where the dead letter is", team.queuesWith("a"), []string{failedQueue})
+	}
+	if team.isMended() {
+		team.Want("where the dead letter is", team.queuesWith("a"), []string{world.DeadLetterQueue})
 	}
 	team.WantQueue(neighbourQueue, 0, 0)
 	team.WantQueue(delayQueue, 0, 0)
