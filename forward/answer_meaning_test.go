@@ -195,3 +195,19 @@ func TestAJSONRequestAsksForJSONUnlessSomethingReliesOnTheUsualAnswer(t *testing
 		wantEqual(t, name, c.want, headersOf(client, &c.request)["Accept"])
 	}
 }
+
+func TestARedirectLeadsToTheSamePageOnlyWithTheSameHostAndRoute(t *testing.T) {
+	for _, c := range []struct {
+		post, health string
+		want         bool
+	}{
+		{"/", "/", true},
+		{"/index.php?action=login&back=/orders", "/index.php?action=login&back=/health", true},
+		{"https://sso.test/authorize?state=1", "https://sso.test/authorize?state=2", true},
+		{"/index.php?action=view&id=7", "/index.php?action=login", false},
+		{"/", "https://sso.test/", false},
+		{"", "", false},
+	} {
+		wantEqual(t, c.post+" and "+c.health, c.want, isSamePage(c.post, c.health))
+	}
+}

@@ -8,7 +8,10 @@ import (
 // A server that stops resets the connections that it has not accepted yet. Their requests have reached no handler, but the
 // reset looks like that of a worker that died after its commit. So a local server first gets only the request's first
 // byte, the knock, and the rest once it has read that byte. No server can act on one byte. So if the connection ends
-// before the second write, nothing was sent.
+// before the rest is written, nothing was sent.
+//
+// A server that takes its first read for the whole request would answer the knock, maybe with a success. So until a server
+// has shown that it reads on, the knock has a second byte, which must be read too.
 //
 // The kernel's report only chooses the moment of that write. If it is wrong, the request is as safe as without a knock.
 // If there is none, the request is written at once.
@@ -33,9 +36,9 @@ func (p *post) wantsKnock(conn *conn) bool {
 	}
 }
 
-// knock writes the request's first byte, and waits until the server has read it. After an error, the request must not be
-// continued.
-func (p *post) knock(ctx context.Context, conn *conn) error {
+// knock writes the request's first byte or two, and waits until the server has read them. It returns the rest of the head.
+// After an error, the request must not be continued.
+func (p *post) knock(ctx context.Context, conn *conn) (rest []byte, err error) {
 	k := &p.client.knocker
 	isNew := !conn.used
 
@@ -45,36 +48,42 @@ func (p *post) knock(ctx context.Context, conn *conn) error {
 
 	// A server that stops closes its listener first. Tomcat then reads the next request of a connection, and drops it.
 	if !isNew && hasLostListener(k.sockets, conn.socket) {
-		return errStale
+		return nil, errStale
 	}
 
-	var before, after time.Duration
 	if isNew {
-		before, after = p.knocks.silences()
 		p.knocks.reached = connected
 	}
-
-	if err := conn.awaitSilence(min(before, time.Until(limit))); err != nil {
-		return err
+	if err := conn.awaitSilence(min(p.knocks.silence(isNew), time.Until(limit))); err != nil {
+		return nil, err
 	}
 	if err := p.checkAllowed(ctx); err != nil {
-		return err
+		return nil, err
 	}
 
 	if isNew {
 		p.knocks.reached = knocked
 	}
-	if _, err := conn.Write(p.head[:1]); err != nil {
-		return err
+	wasRead, err := k.sendByte(conn, p.head[:1], limit, readPatience)
+	needsProof := isNew && (p.knocks.opening == knockOnTrial || !k.readsOn.Load())
+	if err != nil || !wasRead || !needsProof {
+		return p.head[1:], err
 	}
-	if err := k.awaitRead(conn, limit); err != nil {
-		return err
+
+	wasRead, err = k.sendByte(conn, p.head[1:2], limit, time.Until(limit))
+	if wasRead {
+		k.readsOn.Store(true)
 	}
-	return conn.awaitSilence(min(after, time.Until(limit)))
+	return p.head[2:], err
 }
 
-// awaitRead returns when the server has read the knock, or the wait for that should end.
-func (k *knocker) awaitRead(conn *conn, limit time.Time) error {
+// sendByte writes one byte, and returns when the server has read it, or the wait for that should end. patience is how long a
+// server that has accepted may leave it unread.
+func (k *knocker) sendByte(conn *conn, one []byte, limit time.Time, patience time.Duration) (wasRead bool, err error) {
+	if _, err := conn.Write(one); err != nil {
+		return false, err
+	}
+
 	pauses := pauses{line: &k.line, since: time.Now()}
 	defer pauses.leaveLine()
 
@@ -90,12 +99,13 @@ func (k *knocker) awaitRead(conn *conn, limit time.Time) error {
 			lastQueued = now
 		}
 
-		onlyPeeks := now.Sub(lastQueued) >= readPatience
-		if end == endRead || end == endUnseen || onlyPeeks || now.After(limit) {
-			return nil
-		}
 		if err := conn.checkSilent(); err != nil {
-			return err
+			return false, err
+		}
+
+		onlyPeeks := now.Sub(lastQueued) >= patience
+		if end == endRead || end == endUnseen || onlyPeeks || now.After(limit) {
+			return end == endRead, nil
 		}
 		pauses.isQueued = end == endQueued
 	}

@@ -2,31 +2,21 @@ package forward
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"sync/atomic"
 	"time"
 
 	"rabbitonce/forward/internal/fastcgi"
 )
 
-// A new connection that ends or speaks before the second write has one of three causes:
+// A new connection that ends or speaks before the rest is written has one of three causes:
 //   - The server has stopped.
 //   - The port ends every connection, as Docker's proxy does while its service is down.
 //   - The server takes its first read for the whole request, and so refuses the knock.
 //
-// A trial on another connection tells them apart: it is silent for a while before the knock, and again after it. A server
-// that hangs up only after the knock gets whole requests, for as long as it answers them.
-const (
-	trialSilence = 200 * time.Millisecond
-
-	// A server needs a moment to refuse a knock, and a request that is completed in that moment has an unknown outcome.
-	// So until the server has answered after a knock, a new connection stays silent for firstDoubt. Each request that then
-	// ends without an answer doubles that time.
-	firstDoubt   = 20 * time.Millisecond
-	longestDoubt = 320 * time.Millisecond
-)
+// A trial on another connection tells them apart: it is silent for a while before the knock. A server that hangs up only
+// after the knock gets whole requests, for as long as it answers them.
+const trialSilence = 200 * time.Millisecond
 
 var (
 	errPortCloses = &redactedError{
@@ -58,17 +48,16 @@ const (
 // knocks is the state of one request's knocks.
 type knocks struct {
 	opening opening
-	doubt   time.Duration
 	reached knockStage // on the latest connection
-	hungUp  bool       // the server has ended that connection, or has spoken, before the second write
+	hungUp  bool       // the server has ended that connection, or has spoken, before the rest is written
 }
 
-// silences returns how long a new connection stays silent before the knock, and after the server has read it.
-func (k *knocks) silences() (before, after time.Duration) {
-	if k.opening == knockOnTrial {
-		return trialSilence, max(trialSilence, k.doubt)
+// silence returns how long a connection stays silent before the knock.
+func (k *knocks) silence(isNew bool) time.Duration {
+	if isNew && k.opening == knockOnTrial {
+		return trialSilence
 	}
-	return 0, k.doubt
+	return 0
 }
 
 // knocker has what the knocks of a client share. It is safe for concurrent use.
@@ -76,16 +65,15 @@ type knocker struct {
 	sockets socketTable
 	line    line
 
-	doubt      atomic.Int64 // a time.Duration; 0 once the server has answered after a knock
+	readsOn    atomic.Bool // the server has read the second byte of a knock, and has answered every request since
 	isRefused  atomic.Bool
 	portCloses atomic.Bool // a trial has ended before its knock, and no probe has passed since
 }
 
-// sendPastHangUps makes the request. It takes another connection after a hang-up that came before the second write.
+// sendPastHangUps makes the request. It takes another connection after a hang-up that came before the rest is written.
 func (p *post) sendPastHangUps(ctx context.Context) Result {
 	k := &p.client.knocker
 
-	p.knocks.doubt = time.Duration(k.doubt.Load())
 	if k.isRefused.Load() {
 		p.knocks.opening = sendWhole
 	}
@@ -116,24 +104,8 @@ func (k *knocker) learn(request *knocks, result *Result) {
 		k.isRefused.Store(isRefused)
 	}
 
-	if doubt := doubtAfter(request, result); doubt != request.doubt {
-		k.doubt.Store(int64(doubt))
-	}
-}
-
-// doubtAfter returns how long the next new connection stays silent after its knock.
-func doubtAfter(request *knocks, result *Result) time.Duration {
-	switch {
-	case request.opening == sendWhole:
-		return max(request.doubt, firstDoubt)
-	case request.reached != knocked:
-		return request.doubt
-	case result.Status != 0 && result.Status != http.StatusBadRequest:
-		return 0
-	case result.Outcome == Unknown && result.Status == 0 && !errors.Is(result.Err, ErrTimeout):
-		return min(max(2*request.doubt, firstDoubt), longestDoubt)
-	default:
-		return request.doubt
+	if result.Status == 0 || isRefused { // another program may have the port next
+		k.readsOn.Store(false)
 	}
 }
 

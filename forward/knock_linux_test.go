@@ -172,7 +172,7 @@ func TestAPermitThatEndsAfterTheKnockStopsTheRequest(t *testing.T) {
 // A handler can act on the request line alone.
 func TestAServerThatDiesAfterMoreThanTheKnockMayHaveWorked(t *testing.T) {
 	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
-		io.CopyN(io.Discard, c.Conn, 2) //nolint:errcheck // it hangs up either way
+		io.CopyN(io.Discard, c.Conn, 3) //nolint:errcheck // it hangs up either way
 		c.reset()
 	})
 
@@ -263,6 +263,10 @@ func TestAServerThatRefusesTheKnockGetsWholeRequests(t *testing.T) {
 		"by closing": func(*rawConn) {},
 		"by a reset": (*rawConn).reset,
 		"with 400":   func(c *rawConn) { c.send("HTTP/1.1 400 Bad Request\r\n\r\n") },
+		"late, with a success": func(c *rawConn) {
+			time.Sleep(pastPatience)
+			c.send(answerOK)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -270,7 +274,7 @@ func TestAServerThatRefusesTheKnockGetsWholeRequests(t *testing.T) {
 			var handled atomic.Int64
 			server := newRawServer(t, "tcp", "127.0.0.1:0", readingOnce(&handled, refuse))
 			client := newTestClient(t, server.url())
-			client.knocker.doubt.Store(int64(time.Minute)) // on a busy machine, the server may need long to refuse
+			client.knocker.readsOn.Store(false)
 
 			for range messages {
 				checkOutcome(t, client.Post(t.Context(), &Request{}), Done)
@@ -283,31 +287,26 @@ func TestAServerThatRefusesTheKnockGetsWholeRequests(t *testing.T) {
 	}
 }
 
-func TestOnlyUntilItsFirstAnswerAServerGetsTimeToRefuseTheKnock(t *testing.T) {
-	server := newRawServer(t, "tcp", "127.0.0.1:0", answerAll)
-	client, err := New(Config{URL: server.url(), Timeout: time.Minute, Concurrency: 1, OnUnknown: UnknownRetry}, "orders")
-	must(t, err)
-	defer client.Close()
+func TestAServerThatReadsOnGetsTheSecondByteOfAKnockOnlyOnce(t *testing.T) {
+	firstReads := make(chan string, 2)
+	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
+		buffer := make([]byte, 4<<10)
+		c.Conn.Read(buffer)         //nolint:errcheck // the next read fails too
+		n, _ := c.Conn.Read(buffer) //nolint:errcheck // the test then finds no text
+		firstReads <- string(buffer[:min(n, 3)])
 
-	result := client.Post(t.Context(), &Request{})
-
-	checkOutcome(t, result, Done)
-	wantEqual(t, "the first request has waited", true, result.Waited >= firstDoubt)
-	wantEqual(t, "the next one's wait", int64(0), client.knocker.doubt.Load())
-}
-
-func TestAServerThatIsSlowToRefuseTheKnockIsFoundOut(t *testing.T) {
-	t.Parallel()
-	var handled atomic.Int64
-	server := newRawServer(t, "tcp", "127.0.0.1:0", readingOnce(&handled, func(*rawConn) { time.Sleep(3 * firstDoubt) }))
-	client := newTestClient(t, server.url())
-
-	for range 30 {
-		if client.Post(t.Context(), &Request{}).Outcome == Done {
-			return
+		if n == 1 {
+			c.Conn.Read(buffer) //nolint:errcheck // the answer then fails too
 		}
+		c.send("HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
+	})
+	client := newTestClient(t, server.url())
+	client.knocker.readsOn.Store(false)
+
+	for _, want := range []string{"O", "OST"} {
+		checkOutcome(t, client.Post(t.Context(), &Request{}), Done)
+		wantEqual(t, "the second read", want, <-firstReads)
 	}
-	t.Error("no request has succeeded")
 }
 
 // dialUntilStale returns a connection only when the server has ended it or has spoken, for as long as waits is true.

@@ -129,7 +129,7 @@ func newTestClient(t *testing.T, url string, change ...func(*Config)) *Client {
 	t.Cleanup(c.Close)
 	c.pool.keepsAlive = true              // as after two answers on a connection
 	c.pool.maxLocalAge = maxConnectionAge // tests count connections, and a busy machine stretches a second
-	c.knocker.doubt.Store(0)              // as after an answer that followed a knock
+	c.knocker.readsOn.Store(true)         // as after a knock of two bytes
 	return c
 }
 

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
+	"strings"
 	"time"
+
+	"rabbitonce/forward/internal/falsesuccess"
 )
 
 // A service may answer an ended login with a status that rejects the message, such as 400. So before a rejection counts,
@@ -58,25 +60,26 @@ func (p *post) reviewRejection(ctx context.Context, result *Result) {
 // login. Any other denial proves nothing, because a session can end just after the form has saved.
 func (p *post) reviewRedirect(ctx context.Context, result *Result) {
 	isDoubted := result.Outcome == Unknown && result.Err == nil && !p.client.config.ListsStatus(result.Status)
-	path := pathOf(result.Location)
-	if !isDoubted || !isFormRedirect(result.Status) || path == "" {
+	if !isDoubted || !isFormRedirect(result.Status) {
 		return
 	}
 
 	answer := p.checkHealthAfterAnswer(ctx, result.Status)
-	healthLocation := p.client.redactLocation(answer.Header.Get("Location"))
-	if answer.deniesAccess() && is3xx(answer.Status) && pathOf(healthLocation) == path {
+	if answer.deniesAccess() && is3xx(answer.Status) && isSamePage(p.location, answer.Header.Get("Location")) {
 		result.Outcome = Fail
 	}
 }
 
-// pathOf returns the path of a redirect's location, or "" if it has none.
-func pathOf(location string) string {
-	parsed, err := url.Parse(location)
-	if err != nil {
-		return ""
+// isSamePage reports whether two redirects lead to one page. Some applications choose the page by the query. But a login's
+// query differs in the address to return to, and often in a random value.
+func isSamePage(location, other string) bool {
+	page, query, _ := strings.Cut(returnAddress.ReplaceAllString(location, "$1"), "?")
+	otherPage, otherQuery, _ := strings.Cut(returnAddress.ReplaceAllString(other, "$1"), "?")
+
+	if location == "" || page != otherPage {
+		return false
 	}
-	return parsed.Path
+	return query == otherQuery || falsesuccess.IsLoginLocation(page)
 }
 
 // reviewSuccess lets an error status count as done only if its session then passes the health check. FORWARD_STATUS_DONE

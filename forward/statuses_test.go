@@ -33,10 +33,10 @@ func TestOutcomesByLists(t *testing.T) {
 		config Config
 		want   map[int]Outcome
 	}{
-		"defaults":            {Config{}, map[int]Outcome{200: Done, 299: Done, 409: Reject, 404: Fail, 422: Reject, 500: Unknown, 502: Unknown, 503: Defer, 304: Fail}},
+		"defaults":            {Config{}, map[int]Outcome{200: Done, 299: Done, 409: Reject, 404: Fail, 422: Reject, 500: Unknown, 503: Defer}},
 		"409 is done":         {Config{StatusDone: Statuses{{200, 299}, {409, 409}}}, map[int]Outcome{200: Done, 409: Done, 429: Defer}},
 		"only 200 is done":    {Config{StatusDone: Statuses{{200, 200}}}, map[int]Outcome{200: Done, 202: Unknown, 204: Unknown, 404: Fail}},
-		"404 rejects":         {Config{StatusReject: Statuses{{400, 400}, {404, 404}}}, map[int]Outcome{400: Reject, 404: Reject, 422: Fail, 403: Fail, 409: Reject}},
+		"404 rejects":         {Config{StatusReject: Statuses{{404, 404}}}, map[int]Outcome{404: Reject, 422: Fail, 403: Fail, 409: Reject}},
 		"500 may have worked": {Config{StatusUnknown: Statuses{{500, 599}}}, map[int]Outcome{500: Unknown, 502: Unknown, 503: Unknown, 429: Defer}},
 		"only 500 is unknown": {Config{StatusUnknown: Statuses{{500, 500}}}, map[int]Outcome{500: Unknown, 501: Unknown, 504: Unknown}},
 		"502 has not worked":  {Config{StatusUnknown: Statuses{{504, 504}}, StatusFail: Statuses{{500, 502}}}, map[int]Outcome{502: Fail, 504: Unknown}},

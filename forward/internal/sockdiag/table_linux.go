@@ -150,7 +150,7 @@ func (t *Table) Close() {
 	defer t.mu.Unlock()
 
 	if t.isOpen {
-		syscall.Close(t.netlink) //nolint:errcheck // the descriptor is freed even after an error
+		_ = syscall.Close(t.netlink) // the descriptor is freed even after an error
 		t.isOpen = false
 	}
 }

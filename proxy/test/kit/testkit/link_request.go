@@ -24,15 +24,15 @@ func (l *link) read(d Direction, buffer []byte) ([]byte, error) {
 	return append(buffer[:n], rest[:more]...), err
 }
 
-// readPastKnock reads a chunk. If that is only the first byte of a POST, which rabbitonce sends ahead, it adds the next.
+// readPastKnock reads a chunk. While that has only the first bytes of a POST, which rabbitonce sends ahead, it adds the next.
 func readPastKnock(from io.Reader, buffer []byte) (int, error) {
 	n, err := from.Read(buffer)
-	if err != nil || string(buffer[:n]) != "P" {
-		return n, err
+	for err == nil && (string(buffer[:n]) == "P" || string(buffer[:n]) == "PO") {
+		var more int
+		more, err = from.Read(buffer[n:])
+		n += more
 	}
-
-	more, err := from.Read(buffer[n:])
-	return n + more, err
+	return n, err
 }
 
 // missingBody returns how many bytes a chunk lacks that begins with the whole head of a batch. Other requests are known by their head.
