@@ -229,7 +229,7 @@ const bodyRemedy = "send a body that the service accepts (a template in FORWARD_
 // advice for that cause replaces or extends generalAdvice.
 func dryRemedy(target string, result forward.Result, generalAdvice string) string {
 	mayBeSlow := result.Status == http.StatusBadGateway || result.Status == http.StatusGatewayTimeout
-	failedItself := result.Status >= http.StatusInternalServerError && !mayBeSlow
+	failedItself := result.Status >= http.StatusInternalServerError && !mayBeSlow || errors.Is(result.Err, forward.ErrServerError)
 
 	switch {
 	case result.FalseSuccess() != nil:

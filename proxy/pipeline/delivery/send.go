@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
+	"rabbitonce/forward/proxyprobe"
 	"rabbitonce/proxy/pipeline/message"
 	"rabbitonce/proxy/status/unknown"
 )
@@ -97,10 +98,13 @@ func (a *Attempt) send(post Post, attemptNumber int, outcomeUnknown bool) forwar
 }
 
 // returnsToDeadLetters reports whether the service has refused a retried dead letter, or failed on it. The brake ignores
-// that, or a retry of many would hold up new messages.
+// that, or a retry of many would hold up new messages. A gateway's error says nothing about the message, and still counts.
 func (a *Attempt) returnsToDeadLetters(result forward.Result) bool {
-	isOwn5xx := result.Status >= http.StatusInternalServerError && result.Origin == forward.FromService
-	endsMessage := result.Outcome == forward.Reject || result.Outcome == forward.Unknown && isOwn5xx
+	isOwn5xx := result.Status >= http.StatusInternalServerError && result.Origin == forward.FromService &&
+		!proxyprobe.IsGatewayError(result.Status)
+	isDoubted := result.Outcome == forward.Unknown && a.deliverer.Cfg.Forward.OnUnknown != forward.UnknownRetry
+
+	endsMessage := result.Outcome == forward.Reject || isOwn5xx && isDoubted
 	return endsMessage && a.Message.DeadID() != ""
 }
 

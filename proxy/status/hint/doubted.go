@@ -16,7 +16,7 @@ const (
 		"A handler that has saved nothing can say so with Delivery-Action: fail or defer"
 	stock500 = "the web server answered in the handler's place, as it does if a worker dies or times out: look at its error log"
 
-	releaseBrake = "If the messages are at fault and the brake is on, release it"
+	releaseBrake = "If bad messages make the brake hold good ones, run resume --release-brake"
 )
 
 // ForDeadLetter returns the error of a request for its dead letter, which is where a team first meets a doubted error. So
@@ -41,18 +41,18 @@ func (s Setup) ForServerError(status int) string {
 	advice := "Read the cause in its log. " + s.forDatabaseOutage()
 
 	if status == http.StatusInternalServerError && s.Retry500 != "" {
-		advice += ". If the handler rolls back, so that no 500, however late, can follow saved or running work, set " +
-			s.Retry500 + ", which retries it"
+		advice += ". Only if the handler rolls back, and no 500, however late, can follow its commit or running work, set " +
+			s.Retry500 + ", which retries it (never behind Traefik or Linkerd)"
 	}
 	return advice
 }
 
 // forDatabaseOutage is a sentence without its period.
 func (s Setup) forDatabaseOutage() string {
-	const benefit = ": the queue then waits, and resumes within seconds of the repair"
+	const benefit = ": the queue then waits for the repair"
 
 	if s.HasHealthPath {
-		return "If its database is down, make the health path check the database" + benefit
+		return "If its database is down, the health path must check the database" + benefit
 	}
 	return "If its database is down, set FORWARD_HEALTH_PATH to a path that checks the database" + benefit
 }

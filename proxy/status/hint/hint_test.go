@@ -41,8 +41,8 @@ func TestAHintLeavesOutWhatIsRuledOut(t *testing.T) {
 		"502 with a health path": {probed, answer(502, ""), "proxy's timeout", "FORWARD_HEALTH_PATH"},
 		"200 with a health path": {probed, answer(200, ""), "FORWARD_STATUS_DONE", "FORWARD_HEALTH_PATH"},
 		"200 without one":        {fresh, answer(200, ""), "FORWARD_HEALTH_PATH", "PHP"},
-		"500 with a health path": {probed, answer(500, ""), "make the health path check the database", "FORWARD_HEALTH_PATH"},
-		"500 without one":        {fresh, answer(500, ""), "FORWARD_HEALTH_PATH to a path that checks the database", "make the"},
+		"500 with a health path": {probed, answer(500, ""), "the health path must check the database", "FORWARD_HEALTH_PATH"},
+		"500 without one":        {fresh, answer(500, ""), "FORWARD_HEALTH_PATH to a path that checks the database", "must check"},
 		"a crash":                {worked, forward.Result{Err: io.EOF}, "crash", "https://"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -37,7 +37,7 @@ func TestADeadLetterSaysHowToGetFewerOfItsKind(t *testing.T) {
 	const (
 		saved  = "may have saved the work"
 		health = "set FORWARD_HEALTH_PATH"
-		brake  = "the brake is on, release it"
+		brake  = "resume --release-brake"
 	)
 	redirect := func(location string) world.Reply {
 		return world.Reply{Status: http.StatusFound, Header: http.Header{"Location": {location}}}
@@ -53,7 +53,7 @@ func TestADeadLetterSaysHowToGetFewerOfItsKind(t *testing.T) {
 		"a late 500":     {world.Reply{Status: 500, Delay: 30 * time.Second}, nil, []string{saved, health}, "time limit"},
 		"a late 503":     {world.Reply{Status: 503, Delay: 30 * time.Second}, nil, []string{"came late", health}, "FORWARD_STATUS"},
 		"another 5xx":    {world.Reply{Status: 520}, nil, []string{saved, health}, "FORWARD_STATUS"},
-		"a health path":  {exception, []string{"FORWARD_HEALTH_PATH=/up"}, []string{"make the health path check"}, health},
+		"a health path":  {exception, []string{"FORWARD_HEALTH_PATH=/up"}, []string{"the health path must check"}, health},
 		"other failures": {exception, []string{"FORWARD_STATUS_FAIL=404"}, []string{"FORWARD_STATUS_FAIL=404,500,", brake}, "..."},
 		"a listed 500":   {exception, []string{"FORWARD_STATUS_UNKNOWN=500"}, nil, "FORWARD_STATUS_FAIL"},
 		"a form":         {redirect("/orders/17"), nil, []string{"FORWARD_STATUS_DONE", "FORWARD_DONE_TEXT"}, "https"},
@@ -98,7 +98,7 @@ func TestTheNoticesOf500sTeachTheHealthPathAndTheSetting(t *testing.T) {
 
 			words := strings.Join(strings.Fields(w.Command("inspect", world.Queue).Stdout), " ")
 			must.Contain(t, words, "set FORWARD_HEALTH_PATH", "set FORWARD_STATUS_FAIL=500")
-			w.Want("the brake's release is named", strings.Contains(words, "--release-brake"), messages > 1)
+			w.Want("the brake is on", strings.Contains(words, "the brake is on"), messages > 1)
 		})
 	}
 }
@@ -148,23 +148,41 @@ func failUnlessGood(r world.Request) world.Reply {
 	return exception
 }
 
+// retryFailedMessages makes dead letters of messages that get 500, and retries them on a new replica that gives them this reply.
+func retryFailedMessages(w *world.World, count int, reply world.Reply) {
+	w.Handle(failUnlessGood)
+	first := w.Start("first", "FORWARD_BRAKE_AFTER=0")
+	w.Publish(world.IDs("bad", count)...)
+	time.Sleep(2 * time.Minute)
+	first.Stop()
+
+	w.Handle(world.Always(reply))
+	w.Script("good", world.Reply{})
+	w.Start("second")
+	wantPutBack(w, count, byReason("unknown-outcome"))
+}
+
 func TestRetriedDeadLettersThatGet500AgainDoNotHoldUpLiveMessages(t *testing.T) {
 	const deadLetters = 300
 
 	world.Run(t, withoutInbox, func(_ *testing.T, w *world.World) {
-		w.Handle(failUnlessGood)
-		first := w.Start("first", "FORWARD_BRAKE_AFTER=0")
-		w.Publish(world.IDs("bad", deadLetters)...)
-		time.Sleep(2 * time.Minute)
-		first.Stop()
-
-		w.Start("second")
-		wantPutBack(w, deadLetters, byReason("unknown-outcome"))
+		retryFailedMessages(w, deadLetters, exception)
 		w.Publish("good")
 		time.Sleep(5 * time.Second)
 
 		w.WantRecord("good", dedup.StateDone)
 		w.Want("requests", len(w.Requests()), 2*deadLetters+1)
 		w.WantQueue(world.DeadLetterQueue, deadLetters, 0)
+	})
+}
+
+func TestTheBrakeHoldsRetriedDeadLettersThatGetAGatewaysError(t *testing.T) {
+	const deadLetters = 40
+
+	world.Run(t, withoutInbox, func(_ *testing.T, w *world.World) {
+		retryFailedMessages(w, deadLetters, world.Reply{Status: http.StatusGatewayTimeout, Body: "Gateway Timeout"})
+		time.Sleep(time.Minute)
+
+		w.Want("most are held", len(w.Requests())-deadLetters < deadLetters/2, true)
 	})
 }
