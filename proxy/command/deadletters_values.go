@@ -51,7 +51,7 @@ func (c *deadLetterCall) readList() (err error) {
 	if err != nil {
 		return err
 	}
-	defer input.Close() //nolint:errcheck // it is only read
+	defer input.Close()
 
 	c.selector.Except = o.except != ""
 	c.selector.List, err = letter.ReadValues(input, o.column, c.selector.By)
@@ -118,7 +118,7 @@ func (c *invocation) confirmOnTerminal(ctx context.Context, question string) err
 	if err != nil {
 		return fmt.Errorf("nothing was changed, because the terminal cannot be read: %w. Add --yes", err)
 	}
-	defer keyboard.Close() //nolint:errcheck // it is only read
+	defer keyboard.Close()
 
 	return c.confirmFrom(ctx, keyboard, question)
 }

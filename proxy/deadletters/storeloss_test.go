@@ -12,7 +12,7 @@ import (
 
 func TestARetryLeavesOutWhatIsOlderThanTheRecords(t *testing.T) {
 	now := time.Now()
-	ago := func(minutes time.Duration) time.Time { return now.Add(-minutes * time.Minute) }
+	ago := func(minutes int) time.Time { return now.Add(-time.Duration(minutes) * time.Minute) }
 	dead := republish.DeadLetter{Reason: "rejected", DeadAt: ago(30)}
 
 	for name, c := range map[string]struct {
