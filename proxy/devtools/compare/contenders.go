@@ -84,7 +84,6 @@ func (c contender) environment(serviceURL, prefix, tableURL string) map[string]s
 		env["FORWARD_BODY"] = "form:order={json:/orderId}&note={mark}"
 		env["FORWARD_LOOKUP_URL"] = serviceURL + searchPath + "?q={mark}"
 		env["FORWARD_LOOKUP_TEXT"] = "{mark}"
-		env["FORWARD_STATUS_UNKNOWN"] = "499-599"
 		env["FORWARD_HEALTH_PATH"] = "/health"
 	}
 	if c.unknown == "table" {

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"net"
 	"net/http"
 	"time"
 
@@ -23,12 +24,14 @@ var troubles = []trouble{
 	{"the consumer is killed while the service works", killedDuring},
 	{"the consumer is killed after the work, before the ack", killedBeforeTheAck},
 	{"the connection to the broker breaks before the ack", brokenBeforeTheAck},
-	{"the service answers 500 the first time", firstly(testkit.Action{Status: http.StatusInternalServerError})},
+	{"the service answers 503 the first time", firstly(testkit.Action{Status: http.StatusServiceUnavailable})},
 	{"the service crashes before the work", firstly(testkit.Action{Close: true})},
 	{"the service crashes after the work, before its answer", firstly(testkit.Action{Works: true, Close: true})},
 	{"the service does the work and answers too late", firstly(testkit.Action{Works: true, Hang: true})},
 	{"Redis is away when the work ends, and a copy comes later", storeAway},
 	{"Redis loses its data, and a copy comes later", storeEmptied},
+	{"the service does the work, and then answers 500", firstly(testkit.Action{Works: true, Status: http.StatusInternalServerError})},
+	{"the service restarts gracefully before it has accepted the request", restartedGracefully},
 }
 
 // firstly has the service treat the first request so.
@@ -87,6 +90,23 @@ func brokenBeforeTheAck(c *cell, ctx context.Context) error {
 	held := c.broker.Barrier(testkit.ToServer, testkit.BasicAck())
 	defer held.Drop()
 	return errors.Join(c.publish(ctx, 1), held.Wait(ctx))
+}
+
+// restartedGracefully does what a stopping server does: it accepts nothing for a while, and then closes its listener, which
+// resets the connections that wait there.
+func restartedGracefully(c *cell, ctx context.Context) error {
+	const stopping = timeout / 4
+
+	c.way.Refuse()
+	c.way.Cut()
+	listener, err := net.Listen("tcp", c.way.Addr)
+	if err != nil {
+		return err
+	}
+
+	err = c.publish(ctx, 1)
+	testkit.Sleep(ctx, stopping)
+	return errors.Join(err, listener.Close(), c.way.Reopen())
 }
 
 // storeAway keeps Redis away until the consumer is done with the first copy, and gives it time to notice that Redis is back.
