@@ -76,11 +76,8 @@ func (s *Store) Claim(ctx context.Context, req ClaimRequest) (Claim, error) {
 	op.deadID, op.hasDeadID = parseDeadID(req.DeadID)
 
 	calledAt := time.Now()
-	result, err := s.do(ctx, op)
-	if err == nil && result.remembered {
-		result, err = s.restorer.recheck(ctx, op, result)
-		err = op.wrapError(err)
-	}
+	recalls := s.countRecalls()
+	result, err := s.runClaim(ctx, op)
 	s.metrics.claimSeconds.Observe(time.Since(calledAt).Seconds())
 	if err != nil {
 		return Claim{}, err
@@ -100,6 +97,9 @@ func (s *Store) Claim(ctx context.Context, req ClaimRequest) (Claim, error) {
 	switch verdict {
 	case Claimed:
 		claim.Lease = s.renewer.track(&req, result.sentAt, result.record)
+		if s.countRecalls() != recalls { // an operator may have recalled the claim while its reply was on the way
+			claim.Lease.recall()
+		}
 	case Busy:
 		claim.Wait = claim.Record.BusyUntil().Sub(claim.Now)
 	case Waiting:

@@ -107,7 +107,8 @@ func (r reply) sighting(key string) Sighting {
 // Forget deletes a record in any state, unless it has changed since Look. The caller decides whether that is safe.
 // A holder of the deleted record loses its lease at the next renewal, but can still record a success.
 //
-// Before it deletes a success in Redis, it waits until no process remembers it, at most [RecallTimeout]. See [Store.Mark].
+// Before it deletes a success, a claim or an unknown outcome in Redis, it waits until no process remembers it, at most
+// [RecallTimeout]. See [Store.Mark].
 func (s *Store) Forget(ctx context.Context, snapshot Sighting) (forgotten bool, err error) {
 	if err := s.recallOne(ctx, snapshot); err != nil {
 		return false, err

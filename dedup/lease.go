@@ -34,6 +34,10 @@ type Lease struct {
 	state           leaseState
 	expectedRefusal Settlement // what a renewal finds after the holder's result; 0 until that result is sent
 	onLost          func()     // may be nil
+
+	// Either keeps the claim from being written again after a loss.
+	recalled bool
+	released bool
 }
 
 // renewalState tracks the renewals of one lease.
@@ -41,6 +45,7 @@ type renewalState struct {
 	dueAt      time.Time
 	inFlight   bool
 	lastFailed bool
+	repaired   bool // a check-in has followed the last refusal
 }
 
 // leaseState changes at most once, from leaseHeld to one of the others.
@@ -116,6 +121,36 @@ func (l *Lease) expectOwnResult(refusal Settlement) (alreadyLost bool) {
 	return l.state == leaseLost
 }
 
+func (l *Lease) recall() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.recalled = true
+}
+
+func (l *Lease) markReleased() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.released = true
+}
+
+func (l *Lease) isReleased() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.released
+}
+
+// recordAt returns the claim as a renewal would leave it. now is the store's clock in the reply to an operation that was
+// sent at sentAt.
+func (l *Lease) recordAt(now int64, sentAt time.Time) *record {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	claim := *l.granted
+	claim.leaseUntil = now + milliseconds(l.length)
+	claim.deadline = max(claim.deadline, now+milliseconds(l.deadline.Sub(sentAt))) // a repeated claim has moved it
+	return &claim
+}
+
 // operation returns an operation on the lease's record, authorized by the lease's token.
 func (l *Lease) operation(kind opKind) operation {
 	return operation{
@@ -153,6 +188,7 @@ func (l *Lease) extendLocked(sentAt time.Time) {
 		l.end = end
 		l.renewal.dueAt = sentAt.Add(l.length / renewalsPerLease)
 		l.renewal.lastFailed = false
+		l.renewal.repaired = false
 	}
 }
 

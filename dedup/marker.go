@@ -16,25 +16,26 @@ const markerLifetime = 7 * 24 * time.Hour
 // Marker says since when the store has kept its records, and whether it has lost any. Times are by the store's clock.
 //
 // Each primary has a marker key with a counter, which every replica raises and remembers. A replica that finds the key
-// gone or the counter lower writes the loss into the key, where other and later processes read it. A claim depends on a
-// marker only if its process remembers a success of that ID.
+// gone or the counter lower writes the loss into the key, where other and later processes read it. With Redis, a claim
+// also depends on the check-in that follows each renewal: see restore.go.
 //
-// A loss stops no work, because waiting would not bring the records back. A constant key would not do in place of the
-// counter: a snapshot restores that key, but not the records written after the snapshot. docs/5-reference/stores.md has the limits.
+// A constant key would not do in place of the counter: a snapshot restores that key, but not the records written after the
+// snapshot. docs/5-reference/stores.md has the limits.
 type Marker struct {
 	Since time.Time // when the youngest key was created; zero if there is none
 	Lost  time.Time // when the latest loss was noticed; zero if none was
 	Cause string    // of that loss: emptied, rolled-back or evicted
 
-	Restored int // Mark only: how many lost successes this process has written again since it started
+	Restored int // Mark only: how many lost records this process has written again since it started
 }
 
 // Mark renews the markers of these values of DEDUP_PREFIX, and notices whether the store has lost records since the
 // last call. The result is valid despite an error, because other primaries may have answered. The memory store has no
 // markers.
 //
-// With Redis, a process that calls Mark every few seconds also remembers its last 10,000 successes, and Mark writes them
-// again if Redis has lost them. Such a process must always pass the same prefixes, and end with [Store.StopRestoring].
+// With Redis, a process that calls Mark every few seconds also remembers its claims, and its last 10,000 successes and unknown
+// outcomes. It writes them again if Redis has lost them, and its claims then wait up to 10 seconds for other processes to do the
+// same. Such a process must always pass the same prefixes, and end with [Store.StopRestoring].
 func (s *Store) Mark(ctx context.Context, prefixes ...string) (Marker, error) {
 	if s.restorer != nil {
 		marker, err := s.restorer.mark(ctx, prefixes)

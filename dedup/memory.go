@@ -103,14 +103,9 @@ func (m *memoryBackend) writeLocked(op *operation, rec *record, now int64) {
 		return
 	}
 
-	expires := now + op.retention
-	switch {
-	case op.kind == opWait:
-		expires = rec.notBefore + op.retention // the retention begins when the retry is due
-	case op.kind == opHasten:
+	expires := expiryOf(rec, op, now)
+	if op.kind == opHasten {
 		expires = m.entries[op.key].expires
-	case rec.state == StateDead && rec.everUnknown:
-		expires = now + UnknownRetention(time.Duration(op.retention)*time.Millisecond).Milliseconds()
 	}
 	m.entries[op.key] = entry{value: rec.encode(), expires: expires}
 }

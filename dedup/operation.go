@@ -123,7 +123,7 @@ type reply struct {
 	record *record // after the operation; nil if there is none
 	memo   string  // before the operation
 
-	remembered bool // a claim was granted as new, although this process remembers a success of its key
+	remembered bool // a claim was granted as new, although this process remembers a record of its key
 
 	sentAt time.Time // by the local clock, when the operation left the batcher's queue
 }

@@ -1,6 +1,9 @@
 package dedup
 
-import "math"
+import (
+	"math"
+	"time"
+)
 
 // decision is what an operation does to a record.
 type decision struct {
@@ -263,6 +266,18 @@ func decideRelease(found *record) decision {
 // changed returns the decision to write a record, which also restarts its retention, except after opHasten.
 func changed(code replyCode, rec *record) decision {
 	return decision{code: code, record: rec, write: true}
+}
+
+// expiryOf returns when a record expires that an operation other than opHasten has written.
+func expiryOf(written *record, op *operation, now int64) int64 {
+	switch {
+	case op.kind == opWait:
+		return written.notBefore + op.retention // the retention begins when the retry is due
+	case written.state == StateDead && written.everUnknown:
+		return now + UnknownRetention(time.Duration(op.retention)*time.Millisecond).Milliseconds()
+	default:
+		return now + op.retention
+	}
 }
 
 // deleted returns the decision to delete the key.

@@ -22,6 +22,9 @@ const (
 
 	// keysMark begins a scope that names keys. No base begins with it.
 	keysMark = "\x00"
+
+	// allKeys is the scope of every record.
+	allKeys = ""
 )
 
 // scopeOfKeys returns the scope that names these keys, by their checksums. A key that matches by chance is recalled too,
@@ -46,10 +49,10 @@ func isInScope(scope, key string) bool {
 	}
 
 	base, _ := splitKey(key)
-	return base == scope
+	return scope == allKeys || base == scope
 }
 
-// recall returns once no replica remembers a success in the scope, which is a base or comes from scopeOfKeys. Each replica
+// recall returns once no replica remembers a record in the scope, which is a base or comes from scopeOfKeys. Each replica
 // has then confirmed that, or its listing has expired. sibling is any key or base with the scope's prefix.
 //
 // It comes before the deletion, because a store that is emptied a moment later could no longer tell the replicas.
@@ -70,21 +73,46 @@ func (r *restorer) recall(ctx context.Context, sibling, scope string) error {
 		select {
 		case <-time.After(recallPollInterval):
 		case <-ctx.Done():
-			return fmt.Errorf("wait for %d replica(s) that may remember the success: %w", unconfirmed, context.Cause(ctx))
+			return fmt.Errorf("wait for %d replica(s) that may remember the record: %w", unconfirmed, context.Cause(ctx))
 		}
 	}
 }
 
-// recallOne recalls the success that a snapshot shows, if it shows one.
-func (s *Store) recallOne(ctx context.Context, snapshot Sighting) error {
-	if s.restorer == nil || snapshot.Record.State != StateDone {
-		return nil
+// countRecalls returns how often this process has dropped records from its memory.
+func (s *Store) countRecalls() int64 {
+	if s.restorer == nil {
+		return 0
 	}
-	return s.restorer.recall(ctx, snapshot.Key, scopeOfKeys(snapshot.Key))
+	return s.restorer.recalls.Load()
 }
 
-// recallAll recalls the successes that the snapshots show. If they are many, or follow others as the pages of a pass do,
-// it recalls all successes of their queues, so that the pass waits at most twice.
+// mayBeRemembered reports whether a replica could write the record again.
+func (s Sighting) mayBeRemembered() bool {
+	return s.Record.State == StateDone || s.Record.State == StateProcessing || s.Record.EverUnknown
+}
+
+// recallOne recalls the record that a snapshot shows. A claim is recalled only once: it may be renewed during the wait, and
+// the next try to delete it must not take as long.
+func (s *Store) recallOne(ctx context.Context, snapshot Sighting) error {
+	r := s.restorer
+	if r == nil || !snapshot.mayBeRemembered() {
+		return nil
+	}
+	if token := r.recalledClaim.Load(); token != nil && snapshot.HeldBy(*token) {
+		return nil
+	}
+
+	if err := r.recall(ctx, snapshot.Key, scopeOfKeys(snapshot.Key)); err != nil {
+		return err
+	}
+
+	holding, _ := snapshot.Attempts()
+	r.recalledClaim.Store(&holding.Token)
+	return nil
+}
+
+// recallAll recalls the records that the snapshots show. If they are many, or follow others as the pages of a pass do,
+// it recalls all records of their queues, so that the pass waits at most twice.
 func (s *Store) recallAll(ctx context.Context, snapshots []Sighting) error {
 	r := s.restorer
 	if r == nil {
@@ -93,7 +121,7 @@ func (s *Store) recallAll(ctx context.Context, snapshots []Sighting) error {
 
 	var keys []string
 	for _, snapshot := range snapshots {
-		if snapshot.Record.State == StateDone {
+		if snapshot.mayBeRemembered() {
 			keys = append(keys, snapshot.Key)
 		}
 	}
@@ -108,15 +136,16 @@ func (s *Store) recallAll(ctx context.Context, snapshots []Sighting) error {
 	return s.recallQueues(ctx, snapshots)
 }
 
-// recallQueues recalls all successes of each queue of which the snapshots show one. That lasts for later calls too, unless
-// they have a newer success.
+// recallQueues recalls all records of each queue of which the snapshots show one. That lasts for later calls too, unless
+// they have a newer record.
 func (s *Store) recallQueues(ctx context.Context, snapshots []Sighting) error {
 	recalledNow := map[string]bool{}
 	for _, snapshot := range snapshots {
 		base, _ := splitKey(snapshot.Key)
 		recalledAt, _ := s.restorer.recalledAt.Load(base)
 		until, _ := recalledAt.(time.Time)
-		if snapshot.Record.State != StateDone || snapshot.Record.At.Before(until) || recalledNow[base] {
+		isRecalled := snapshot.Record.State == StateDone && snapshot.Record.At.Before(until)
+		if !snapshot.mayBeRemembered() || isRecalled || recalledNow[base] {
 			continue
 		}
 

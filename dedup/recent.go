@@ -6,32 +6,30 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"rabbitonce/dedup/id"
 )
 
 const (
-	// maxRecent is how many successes a replica remembers.
+	// maxRecent is how many records a replica remembers.
 	maxRecent = 10_000
-	// recentIDBytes is the room for their IDs. With IDs of over 48 bytes, fewer successes are remembered.
-	recentIDBytes = 48 * maxRecent
+	// recentBytes is the room for them and their IDs. With IDs of over 48 bytes, fewer records are remembered.
+	recentBytes = (48 + doneSize) * maxRecent
 	// recentBuckets is the size of the index.
 	recentBuckets = 1 << 13
 )
 
-// recentSuccesses remembers the latest successes that this process has recorded. Each has a position, which counts up
-// from 1. It is safe for concurrent use.
+// recentRecords remembers the latest successes and unknown outcomes that this process has recorded. Each has a position,
+// which counts up from 1. It is safe for concurrent use.
 //
-// The successes and their IDs are in two rings, and each success links to the previous one in its bucket of the index.
-// A link to an overwritten success ends the chain, so nothing is ever removed. That takes under 1 MB, and no
+// The entries and their bytes are in two rings, and each entry links to the previous one in its bucket of the index.
+// A link to an overwritten entry ends the chain, so nothing is ever removed. That takes under 1 MB, and no
 // allocation for a message. A map of keys would take twice as much.
-type recentSuccesses struct {
+type recentRecords struct {
 	mu    sync.Mutex
 	since time.Time // only operations that were sent after this are remembered; zero: none is
 
-	ring    *recentRing // nil until the first success
-	latest  int64       // the position of the latest success
-	idBytes int64       // how many bytes have passed through the ring of IDs
+	ring    *recentRing // nil until the first record
+	latest  int64       // the position of the latest record
+	written int64       // how many bytes have passed through the ring of bytes
 	seed    maphash.Seed
 
 	bases      []string // see splitKey; there are few for each queue
@@ -40,36 +38,36 @@ type recentSuccesses struct {
 
 // recentRing must have no pointers, because the garbage collector does not see it: see newRing.
 type recentRing struct {
-	successes [maxRecent]recentSuccess
-	ids       [recentIDBytes]byte
-	buckets   [recentBuckets]int64 // the position of the bucket's latest success
+	entries [maxRecent]recentEntry
+	bytes   [recentBytes]byte    // for each entry its ID, and then its encoded record
+	buckets [recentBuckets]int64 // the position of the bucket's latest entry
 }
 
-// recentSuccess is one success. Its times are by the store's clock, in Unix milliseconds.
-type recentSuccess struct {
-	at          int64
-	expires     int64 // 0 once the success is dropped
-	fingerprint id.Fingerprint
-	idStart     int64 // the value of idBytes before the ID was added
-	idLength    uint16
-	base        uint16
-	status      uint16 // with the kind: see Success.statusField
-	back        uint16 // the distance to the previous success in the bucket; 0 if there is none
+// recentEntry describes one record in the ring.
+type recentEntry struct {
+	expires      int64 // by the store's clock, in Unix milliseconds; 0 once the record is dropped
+	start        int64 // the value of written before the ID was added
+	idLength     uint16
+	recordLength uint16
+	base         uint16
+	back         uint16 // the distance to the previous entry in the bucket; 0 if there is none
 }
 
-// rememberedSuccess is a success with its key.
-type rememberedSuccess struct {
-	key string
-	recentSuccess
+// knownRecord is a record that this process has written, and can write again.
+type knownRecord struct {
+	key    string
+	record *record
+
+	// Of a result:
+	position int64
+	expires  int64 // by the store's clock, in Unix milliseconds
+
+	// Of a claim:
+	lease *Lease
 }
 
-// record returns the done record that stands for the success.
-func (s recentSuccess) record() *record {
-	return &record{state: StateDone, attempts: 1, firstClaimed: s.at, at: s.at, fingerprint: s.fingerprint, status: s.status}
-}
-
-func newRecentSuccesses() *recentSuccesses {
-	return &recentSuccesses{seed: maphash.MakeSeed(), baseNumber: map[string]uint16{}}
+func newRecentRecords() *recentRecords {
+	return &recentRecords{seed: maphash.MakeSeed(), baseNumber: map[string]uint16{}}
 }
 
 // splitKey splits a key into its ID and its base, which names the prefix, the consumer and the ID's source: see id.Key.
@@ -79,12 +77,12 @@ func splitKey(key string) (base, messageID string) {
 	return key[:len(key)-len(messageID)], messageID
 }
 
-// observe remembers the successes of a finished batch, and marks each claim that took a remembered key for new.
-func (r *recentSuccesses) observe(batch []*request, sentAt time.Time) {
+// observe remembers the results of a finished batch, and marks each claim that took a remembered key for new.
+func (r *recentRecords) observe(batch []*request, sentAt time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	// An operator may have recalled a success while its reply was on the way.
+	// An operator may have recalled a record while its reply was on the way.
 	mayRemember := !r.since.IsZero() && !sentAt.Before(r.since)
 
 	for _, req := range batch {
@@ -94,14 +92,33 @@ func (r *recentSuccesses) observe(batch []*request, sentAt time.Time) {
 		case req.reply.code == codeClaimed && written.createdByClaim() != 0:
 			known, _ := r.findLocked(req.op.key)
 			req.reply.remembered = known != nil && known.expires > req.reply.now
-		case req.reply.code == codeApplied && written.isDone() && mayRemember:
-			r.addLocked(req.op.key, written, req.reply.now+req.op.retention)
+		case req.reply.code != codeApplied:
+		case req.op.kind == opClear:
+			r.dropLocked(req.op.key)
+		case mayRemember && isWorthRemembering(&req.op, written):
+			r.addLocked(req.op.key, written, expiryOf(written, &req.op, req.reply.now))
 		}
 	}
 }
 
-// addLocked remembers a done record in place of the oldest success.
-func (r *recentSuccesses) addLocked(key string, done *record, expires int64) {
+// isWorthRemembering reports whether an operation has recorded that the work is done, or may be. An operation that only
+// writes such a record once more does not count, because that record may have been recalled.
+func isWorthRemembering(op *operation, written *record) bool {
+	switch op.kind {
+	case opSucceed, opFinish:
+		return true
+	case opWait:
+		return written.everUnknown
+	case opMarkDead:
+		isKeepDead := op.reason == 0
+		return written.everUnknown && !isKeepDead
+	default:
+		return false
+	}
+}
+
+// addLocked remembers a record in place of the oldest.
+func (r *recentRecords) addLocked(key string, rec *record, expires int64) {
 	r.dropLocked(key)
 
 	base, messageID := splitKey(key)
@@ -113,34 +130,38 @@ func (r *recentSuccesses) addLocked(key string, done *record, expires int64) {
 		r.ring = newRing(r)
 	}
 
-	roomAtEnd := recentIDBytes - r.idBytes%recentIDBytes
-	if int64(len(messageID)) > roomAtEnd { // an ID does not wrap around
-		r.idBytes += roomAtEnd
-	}
-	copy(r.ring.ids[r.idBytes%recentIDBytes:], messageID)
+	var buffer [deadSize]byte // the largest of these records
+	encoded := appendRecord(buffer[:0], rec)
+	size := int64(len(messageID) + len(encoded))
 
-	success := recentSuccess{
-		at:          done.at,
-		expires:     expires,
-		fingerprint: done.fingerprint,
-		status:      done.status,
-		base:        number,
-		idStart:     r.idBytes,
-		idLength:    uint16(len(messageID)),
+	roomAtEnd := recentBytes - r.written%recentBytes
+	if size > roomAtEnd { // an entry's bytes do not wrap around
+		r.written += roomAtEnd
 	}
-	r.idBytes += int64(len(messageID))
+	room := r.ring.bytes[r.written%recentBytes:]
+	copy(room, messageID)
+	copy(room[len(messageID):], encoded)
+
+	entry := recentEntry{
+		expires:      expires,
+		start:        r.written,
+		idLength:     uint16(len(messageID)),
+		recordLength: uint16(len(encoded)),
+		base:         number,
+	}
+	r.written += size
 	r.latest++
 
 	bucket := r.bucketLocked(key)
 	if distance := r.latest - *bucket; distance < maxRecent {
-		success.back = uint16(distance)
+		entry.back = uint16(distance)
 	}
 	*bucket = r.latest
-	r.ring.successes[r.latest%maxRecent] = success
+	r.ring.entries[r.latest%maxRecent] = entry
 }
 
 // numberOfLocked returns the number of a base, and false if all numbers are taken.
-func (r *recentSuccesses) numberOfLocked(base string) (uint16, bool) {
+func (r *recentRecords) numberOfLocked(base string) (uint16, bool) {
 	number, known := r.baseNumber[base]
 	if known || len(r.bases) > math.MaxUint16 {
 		return number, known
@@ -153,25 +174,39 @@ func (r *recentSuccesses) numberOfLocked(base string) (uint16, bool) {
 	return number, true
 }
 
-func (r *recentSuccesses) bucketLocked(key string) *int64 {
+func (r *recentRecords) bucketLocked(key string) *int64 {
 	return &r.ring.buckets[maphash.String(r.seed, key)%recentBuckets]
 }
 
-// atLocked returns the success at a position, and its ID. The success is nil if it or its ID has been overwritten.
-func (r *recentSuccesses) atLocked(position int64) (*recentSuccess, []byte) {
+// atLocked returns the entry at a position, and its ID. The entry is nil if it or its bytes have been overwritten.
+func (r *recentRecords) atLocked(position int64) (*recentEntry, []byte) {
 	if r.ring == nil || position <= max(0, r.latest-maxRecent) {
 		return nil, nil
 	}
 
-	success := &r.ring.successes[position%maxRecent]
-	if r.idBytes-success.idStart > recentIDBytes {
+	entry := &r.ring.entries[position%maxRecent]
+	if r.written-entry.start > recentBytes {
 		return nil, nil
 	}
-	return success, r.ring.ids[success.idStart%recentIDBytes:][:success.idLength]
+	return entry, r.ring.bytes[entry.start%recentBytes:][:entry.idLength]
 }
 
-// findLocked returns the latest success of a key and its position, or nil. The success may be dropped or expired.
-func (r *recentSuccesses) findLocked(key string) (*recentSuccess, int64) {
+// knownAtLocked returns the record at a position, and false if it has been dropped or overwritten.
+func (r *recentRecords) knownAtLocked(position int64) (knownRecord, bool) {
+	entry, messageID := r.atLocked(position)
+	if entry == nil || entry.expires == 0 {
+		return knownRecord{}, false
+	}
+
+	encoded := r.ring.bytes[entry.start%recentBytes:][entry.idLength:][:entry.recordLength]
+	rec, err := parseRecord(string(encoded), entry.expires)
+
+	key := r.bases[entry.base] + string(messageID)
+	return knownRecord{key: key, record: rec, position: position, expires: entry.expires}, err == nil
+}
+
+// findLocked returns the latest entry of a key and its position, or nil. Its record may be dropped or expired.
+func (r *recentRecords) findLocked(key string) (*recentEntry, int64) {
 	if r.ring == nil {
 		return nil, 0
 	}
@@ -179,90 +214,75 @@ func (r *recentSuccesses) findLocked(key string) (*recentSuccess, int64) {
 	base, messageID := splitKey(key)
 	position := *r.bucketLocked(key)
 	for {
-		success, storedID := r.atLocked(position)
-		if success == nil {
+		entry, storedID := r.atLocked(position)
+		if entry == nil {
 			return nil, 0
 		}
-		if string(storedID) == messageID && r.bases[success.base] == base {
-			return success, position
+		if string(storedID) == messageID && r.bases[entry.base] == base {
+			return entry, position
 		}
-		if success.back == 0 {
+		if entry.back == 0 {
 			return nil, 0
 		}
-		position -= int64(success.back)
+		position -= int64(entry.back)
 	}
 }
 
-// find returns the success of a key and its position, which is 0 if there is none.
-func (r *recentSuccesses) find(key string) (recentSuccess, int64) {
+// find returns the record of a key, and false if there is none.
+func (r *recentRecords) find(key string) (knownRecord, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	success, position := r.findLocked(key)
-	if success == nil || success.expires == 0 {
-		return recentSuccess{}, 0
-	}
-	return *success, position
+	_, position := r.findLocked(key)
+	return r.knownAtLocked(position)
 }
 
-// position returns the position of the latest success, or 0.
-func (r *recentSuccesses) position() int64 {
+// position returns the position of the latest record, or 0.
+func (r *recentRecords) position() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
 	return r.latest
 }
 
-// between returns the successes after one position and up to another, the oldest first.
-func (r *recentSuccesses) between(after, upTo int64) (found []rememberedSuccess) {
+// between returns the records after one position and up to another, the oldest first.
+func (r *recentRecords) between(after, upTo int64) (found []knownRecord) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
 	for position := after + 1; position <= upTo; position++ {
-		success, messageID := r.atLocked(position)
-		if success != nil && success.expires != 0 {
-			found = append(found, rememberedSuccess{r.bases[success.base] + string(messageID), *success})
+		if known, ok := r.knownAtLocked(position); ok {
+			found = append(found, known)
 		}
 	}
 	return found
 }
 
-// drop drops the success of a key.
-func (r *recentSuccesses) drop(key string) {
+// drop drops the record of a key.
+func (r *recentRecords) drop(key string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
 	r.dropLocked(key)
 }
 
-func (r *recentSuccesses) dropLocked(key string) {
-	if success, _ := r.findLocked(key); success != nil {
-		success.expires = 0
+func (r *recentRecords) dropLocked(key string) {
+	if entry, _ := r.findLocked(key); entry != nil {
+		entry.expires = 0
 	}
 }
 
-// recall drops the successes in a scope: see isInScope. It also ignores those whose replies are on the way.
-func (r *recentSuccesses) recall(scope string) {
+// recall drops the records in a scope: see isInScope. It also ignores those whose replies are on the way.
+func (r *recentRecords) recall(scope string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
 	r.since = time.Now()
 
 	for position := max(1, r.latest-maxRecent+1); position <= r.latest; position++ {
-		success, messageID := r.atLocked(position)
-		if success != nil && isInScope(scope, r.bases[success.base]+string(messageID)) {
-			success.expires = 0
+		entry, messageID := r.atLocked(position)
+		if entry != nil && isInScope(scope, r.bases[entry.base]+string(messageID)) {
+			entry.expires = 0
 		}
-	}
-}
-
-// reset drops all successes, and remembers those that are sent from now on.
-func (r *recentSuccesses) reset() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-
-	r.since = time.Now()
-	if r.ring != nil {
-		*r.ring = recentRing{}
 	}
 }

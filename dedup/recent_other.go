@@ -3,4 +3,4 @@
 package dedup
 
 // newRing returns an empty ring.
-func newRing(*recentSuccesses) *recentRing { return new(recentRing) }
+func newRing(*recentRecords) *recentRing { return new(recentRing) }

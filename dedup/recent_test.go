@@ -21,9 +21,9 @@ func succeeded(key string, status int) *request {
 	return req
 }
 
-func listedSuccesses() *recentSuccesses {
-	recent := newRecentSuccesses()
-	recent.reset()
+func listedSuccesses() *recentRecords {
+	recent := newRecentRecords()
+	recent.recall(allKeys)
 	return recent
 }
 
@@ -42,7 +42,7 @@ func TestAFullHistoryStaysSmall(t *testing.T) {
 		mostBytes        int64
 	}{
 		"UUIDs":           {queues: 1, idLength: 36, remembered: 10_000, mostBytes: 1_200_000},
-		"the longest IDs": {queues: 1, idLength: 200, remembered: 2_400, mostBytes: 1_200_000},
+		"the longest IDs": {queues: 1, idLength: 200, remembered: 3_090, mostBytes: 1_200_000},
 		"many queues":     {queues: 1000, idLength: 36, remembered: 10_000, mostBytes: 2_000_000},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -67,12 +67,12 @@ func TestAFullHistoryStaysSmall(t *testing.T) {
 			wantEqual(t, "remembered", c.remembered, len(all))
 			for i, success := range all {
 				wantEqual(t, "key", key(successes-len(all)+i), success.key)
-				if _, position := recent.find(success.key); position == 0 {
+				if _, isKnown := recent.find(success.key); !isKnown {
 					t.Fatalf("%s is not in the index", success.key)
 				}
 			}
-			_, position := recent.find(key(successes - len(all) - 1))
-			wantEqual(t, "an older success is found", false, position > 0)
+			_, isKnown := recent.find(key(successes - len(all) - 1))
+			wantEqual(t, "an older success is found", false, isKnown)
 		})
 	}
 }
@@ -109,8 +109,8 @@ func TestRecentSuccessesAgreeWithAMap(t *testing.T) {
 					delete(want, key)
 				}
 			},
-			"reset": func(*rapid.T) {
-				recent.reset()
+			"recall all": func(*rapid.T) {
+				recent.recall(allKeys)
 				clear(want)
 			},
 			"": func(t *rapid.T) {
@@ -119,7 +119,8 @@ func TestRecentSuccessesAgreeWithAMap(t *testing.T) {
 					t.Fatalf("remembered %v, want %v", all, want)
 				}
 				for _, success := range all {
-					if found, _ := recent.find(success.key); int(found.status) != want[success.key] || found != success.recentSuccess {
+					found, _ := recent.find(success.key)
+					if int(found.record.status) != want[success.key] || found.position != success.position {
 						t.Fatalf("%s: found %v, listed %v, want the status %d", success.key, found, success, want[success.key])
 					}
 				}
@@ -135,6 +136,6 @@ func TestASuccessWhoseReplyARecallOvertookIsNotRemembered(t *testing.T) {
 	recent.recall(scopeOfKeys("p:a:1"))
 	recent.observe([]*request{succeeded("p:a:1", 204)}, sentAt)
 
-	_, position := recent.find("p:a:1")
-	wantEqual(t, "remembered", false, position > 0)
+	_, isKnown := recent.find("p:a:1")
+	wantEqual(t, "remembered", false, isKnown)
 }

@@ -10,7 +10,7 @@ import (
 
 // newRing returns an empty ring that lives as long as its owner. It lies outside Go's heap, which the garbage collector
 // lets grow to a multiple of what it holds. There the ring would raise a replica's peak memory by up to 4 MB.
-func newRing(owner *recentSuccesses) *recentRing {
+func newRing(owner *recentRecords) *recentRing {
 	const size = int(unsafe.Sizeof(recentRing{}))
 
 	memory, err := syscall.Mmap(-1, 0, size, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)

@@ -23,7 +23,7 @@ type redisBackend struct {
 	clocks     serverClocks
 	markers    markerHistory
 	evictions  map[string]evictionCount // by address; guarded by markers.mu
-	recent     *recentSuccesses
+	recent     *recentRecords
 
 	evictionsSeen atomic.Int64 // how often a renewal of the markers has found new evictions
 
@@ -40,12 +40,12 @@ func newRedis(cfg Config, settings *redisSettings) *redisBackend {
 
 	backend := &redisBackend{
 		dialer:     &dialer{tls: settings.tls, wrap: cfg.Wrap},
-		scriptHash: protocolHash(),
+		scriptHash: scriptHash(protocolSource),
 		replicas:   cfg.WaitReplicas,
 		clocks:     serverClocks{latest: map[string]clockReading{}},
 		markers:    markerHistory{seen: map[string]markerValue{}},
 		evictions:  map[string]evictionCount{},
-		recent:     newRecentSuccesses(),
+		recent:     newRecentRecords(),
 	}
 
 	options := settings.UniversalOptions

@@ -11,11 +11,11 @@ import (
 //go:embed scripts/protocol.lua
 var protocolSource string
 
-// protocolHash returns the SHA-1 by which Redis knows the script. GODEBUG=fips140=only forbids SHA-1, but this hash is
+// scriptHash returns the SHA-1 by which Redis knows a script. GODEBUG=fips140=only forbids SHA-1, but this hash is
 // only a name and protects nothing.
-func protocolHash() (hash string) {
+func scriptHash(source string) (hash string) {
 	fips140.WithoutEnforcement(func() {
-		hash = redis.NewScript(protocolSource).Hash()
+		hash = redis.NewScript(source).Hash()
 	})
 	return hash
 }

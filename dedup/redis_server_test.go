@@ -130,7 +130,11 @@ func (s *redisServer) config() Config {
 // newServer starts a server for one test.
 func newServer(t *testing.T, args ...string) *redisServer {
 	t.Helper()
-	s, err := startRedis(t.TempDir(), args...)
+	dir, err := os.MkdirTemp("", "") // t.TempDir holds the test's name, which can be too long for the path of a socket
+	must(t, err)
+	t.Cleanup(func() { must(t, os.RemoveAll(dir)) })
+
+	s, err := startRedis(dir, args...)
 	must(t, err)
 	t.Cleanup(func() { must(t, s.kill()) })
 	return s

@@ -13,6 +13,10 @@ type renewer struct {
 	metrics *metrics
 	wakeup  chan struct{} // a lease may be due before nextCheck
 
+	// repair writes the claims again if the store has lost them since a time. It is nil unless the store is Redis.
+	repair  func(ctx context.Context, since time.Time) error
+	repairs sync.WaitGroup
+
 	mu        sync.Mutex // taken before Lease.mu
 	leases    map[Token]*Lease
 	nextCheck time.Time // zero while there are no leases
@@ -75,6 +79,43 @@ func (r *renewer) untrack(lease *Lease) {
 	}
 }
 
+// tracks reports whether a token has a lease.
+func (r *renewer) tracks(token Token) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	return r.leases[token] != nil
+}
+
+// knownClaims returns the claims that the store should have, also those whose leases have run out during its outage.
+func (r *renewer) knownClaims() (claims []knownRecord) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	for _, lease := range r.leases {
+		lease.mu.Lock()
+		hasEnded := lease.state == leaseDropped || lease.recalled || lease.released
+		lease.mu.Unlock()
+
+		if !hasEnded {
+			claims = append(claims, knownRecord{key: lease.key, record: lease.granted, lease: lease})
+		}
+	}
+	return claims
+}
+
+// recall keeps the claims in a scope from being written again.
+func (r *renewer) recall(scope string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	for _, lease := range r.leases {
+		if isInScope(scope, lease.key) {
+			lease.recall()
+		}
+	}
+}
+
 // wake makes run check the leases again. It never blocks.
 func (r *renewer) wake() {
 	select {
@@ -103,7 +144,7 @@ func (r *renewer) run(ctx context.Context) {
 	}
 }
 
-// checkLeases renews the leases that are due, and forgets those that are no longer held.
+// checkLeases renews the leases that are due, and forgets those that have ended.
 // It returns when to check again, or the zero time if no lease is left.
 func (r *renewer) checkLeases() time.Time {
 	r.mu.Lock()
@@ -112,8 +153,8 @@ func (r *renewer) checkLeases() time.Time {
 	now := time.Now()
 	r.nextCheck = time.Time{}
 	for token, lease := range r.leases {
-		next, held := r.checkLease(lease, now)
-		if !held {
+		next, isKept := r.checkLease(lease, now)
+		if !isKept {
 			delete(r.leases, token)
 			continue
 		}
@@ -127,21 +168,22 @@ func (r *renewer) checkLeases() time.Time {
 }
 
 // checkLease renews a lease that is due, and returns when to check the lease again.
-// held is false if the lease was dropped or lost.
-func (r *renewer) checkLease(lease *Lease, now time.Time) (next time.Time, held bool) {
+// isKept is false if the lease needs no further check.
+func (r *renewer) checkLease(lease *Lease, now time.Time) (next time.Time, isKept bool) {
 	lease.mu.Lock()
 	defer lease.mu.Unlock()
-
-	if lease.state != leaseHeld {
-		return time.Time{}, false
-	}
 
 	// Test for expiry first: a process that was suspended for longer than the lease must not renew a record that
 	// another replica may hold by now.
 	lostAt := lease.end.Add(-lostMargin(lease.length))
-	if !now.Before(lostAt) {
+	if lease.state == leaseHeld && !now.Before(lostAt) {
 		r.loseLocked(lease)
-		return time.Time{}, false
+	}
+
+	// Until its holder drops it, a lost lease stands for a request whose outcome the store must not forget.
+	if lease.state != leaseHeld {
+		keptUntil := lease.end.Add(restoreLease)
+		return keptUntil, lease.state == leaseLost && r.repair != nil && now.Before(keptUntil)
 	}
 
 	// The reply to a renewal wakes the renewer. Until the reply arrives, only the expiry needs a check.
@@ -185,15 +227,30 @@ func (r *renewer) applyRenewal(lease *Lease, renewal *request) {
 		return
 	}
 
-	switch settlementByCode[renewal.reply.code] {
-	case Applied:
+	switch settlement := settlementByCode[renewal.reply.code]; {
+	case settlement == Applied:
 		lease.extendLocked(renewal.reply.sentAt)
-	case FoundDone, NotOurs:
+	case lease.mayHaveLostClaim(renewal.reply) && !lease.renewal.repaired && lease.expectedRefusal != NotOurs:
+		lease.renewal.inFlight = true
+		r.repairs.Go(func() { r.repairAndRenew(lease) })
+	case settlement == FoundDone, settlement == NotOurs:
 		r.endRefusedLocked(lease, renewal.reply)
 	default: // the renewal failed
 		lease.scheduleRenewalRetryLocked(time.Now())
 	}
 
+	r.wake()
+}
+
+// repairAndRenew gives a lease one more renewal, after its claim has been written again if the store had lost it.
+func (r *renewer) repairAndRenew(lease *Lease) {
+	err := r.repair(context.Background(), time.Now())
+
+	lease.mu.Lock()
+	defer lease.mu.Unlock()
+
+	lease.renewal.repaired = err == nil
+	lease.scheduleRenewalRetryLocked(time.Now())
 	r.wake()
 }
 

@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp/cmpopts"
-
 	"rabbitonce/dedup/id"
 )
 
@@ -52,10 +50,6 @@ func TestEvictedSuccessesAreWrittenOnArrival(t *testing.T) {
 			wantVerdicts(t, replica.Store, Done, keys[1:4]...)
 			wantVerdicts(t, openStore(t, server.config()), Done, keys[1:4]...)
 			wantEqual(t, "restored", 3, replica.mark())
-
-			later := replica.process("later", 1)[0]
-			order(t, client, "DEL "+later)
-			wantVerdicts(t, replica.Store, Claimed, later)
 		})
 	}
 }
@@ -121,7 +115,7 @@ func TestARestoredRecordKeepsKindBodyAndExpiry(t *testing.T) {
 
 	for _, was := range before {
 		restored := wantClaim(t, replica.Store, claimRequest(was.Key), Done).Record
-		wantEqual(t, was.Key, was.Record, restored, cmpopts.IgnoreFields(Record{}, "FirstClaimed"))
+		wantEqual(t, was.Key, was.Record, restored)
 		if left := client.PTTL(ctx, was.Key).Val(); left > keep-time.Second/2 || left < keep-patience {
 			t.Errorf("%s expires in %v, a second after a success that is kept for %v", was.Key, left, keep)
 		}
@@ -129,7 +123,7 @@ func TestARestoredRecordKeepsKindBodyAndExpiry(t *testing.T) {
 	wantVerdicts(t, replica.Store, Claimed, expired)
 }
 
-func TestRestoringOverwritesNothing(t *testing.T) {
+func TestRestoringLeavesOtherMessagesAlone(t *testing.T) {
 	t.Parallel()
 	server := newServer(t)
 	ctx, client := t.Context(), newClient(t, server)
@@ -137,31 +131,20 @@ func TestRestoringOverwritesNothing(t *testing.T) {
 	keys := replica.process("order", 4)
 
 	order(t, client, "FLUSHDB")
-	wantVerdicts(t, other, Claimed, keys[0])
+	secondEvent := claimRequest(keys[0])
+	secondEvent.Fingerprint++
+	wantClaim(t, other, secondEvent, Claimed)
 	must(t, other.Succeed(ctx, keys[1], 204, payload+1, keep))
 	order(t, client, "RPUSH "+keys[2]+" foreign")
 
 	wantEqual(t, "restored", 1, replica.mark())
-	wantVerdicts(t, replica.Store, Busy, keys[0])
-	wantVerdicts(t, replica.Store, Conflict, keys[1])
+	wantVerdicts(t, replica.Store, Conflict, keys[:2]...)
 	wantEqual(t, "another program's key", "list", client.Type(ctx, keys[2]).Val())
 }
 
 // DEL stands for all that the replicas are not told of, such as forget by an earlier release.
-func TestDeletionStays(t *testing.T) {
+func TestOnlyWhatFollowsTheSurvivingCheckInIsWrittenUnasked(t *testing.T) {
 	t.Parallel()
-
-	t.Run("without a loss", func(t *testing.T) {
-		server := newServer(t)
-		replica := startRemembering(t, server.config())
-		key := replica.process("order", 1)[0]
-
-		order(t, newClient(t, server), "DEL "+key)
-		wantVerdicts(t, replica.Store, Claimed, key)
-
-		crashAndStart(t, server)
-		wantEqual(t, "restored", 0, replica.mark())
-	})
 
 	t.Run("after a lossless restart", func(t *testing.T) {
 		server := newServer(t, "--appendonly", "yes", "--appendfsync", "always")
@@ -173,7 +156,7 @@ func TestDeletionStays(t *testing.T) {
 		crashAndStart(t, server)
 
 		wantEqual(t, "restored", 0, replica.mark())
-		wantVerdicts(t, replica.Store, Claimed, keys[0])
+		wantVerdicts(t, openStore(t, server.config()), Claimed, keys[0])
 	})
 
 	t.Run("after a rollback", func(t *testing.T) {
@@ -190,7 +173,7 @@ func TestDeletionStays(t *testing.T) {
 
 		wantEqual(t, "restored", len(lost), replica.mark())
 		wantVerdicts(t, replica.Store, Done, lost...)
-		wantVerdicts(t, replica.Store, Claimed, deleted)
+		wantVerdicts(t, openStore(t, server.config()), Claimed, deleted)
 	})
 }
 
@@ -320,8 +303,10 @@ func TestAReplicaThatMissedARecallDropsAllSuccesses(t *testing.T) {
 	replica, operator := startRemembering(t, server.config()), openStore(t, server.config())
 	keys := replica.process("order", 2)
 
-	for _, key := range keys {
-		_, _, err := operator.restorer.backend.postRecall(t.Context(), id.CheckInKey(key, 0), key, 0)
+	list := id.CheckInKey(keys[0], 0)
+	order(t, newClient(t, server), "DEL "+list) // so that no recall waits for the replica
+	for range 2 {
+		_, _, err := operator.restorer.backend.postRecall(t.Context(), list, scopeOfKeys("another key"), 0)
 		must(t, err)
 	}
 	replica.mark()
@@ -350,7 +335,7 @@ func TestForgetOnAFullServerSaysToOutwaitTheReplicas(t *testing.T) {
 
 	order(t, newClient(t, server), "CONFIG SET maxmemory 1")
 
-	if err := forgetting(operator, key)(t.Context()); err == nil || !strings.Contains(err.Error(), "try again in a minute") {
+	if err := forgetting(operator, key)(t.Context()); err == nil || !strings.Contains(err.Error(), "try again in five minutes") {
 		t.Errorf("got %v, want the advice to try again", err)
 	}
 }

@@ -105,6 +105,7 @@ func (s *Store) KeepDead(ctx context.Context, key, deadID string, keep time.Dura
 
 // Release undoes a claim under which no HTTP request began: it restores the previous record, or deletes a new one.
 func (s *Store) Release(ctx context.Context, lease *Lease) (Settlement, error) {
+	lease.markReleased()
 	return s.endClaim(ctx, lease, lease.operation(opRelease))
 }
 
@@ -137,7 +138,15 @@ func (s *Store) Undead(ctx context.Context, key, deadID string) error {
 func (s *Store) endClaim(ctx context.Context, lease *Lease, op operation) (Settlement, error) {
 	lease.expectOwnResult(NotOurs) // what a renewal gets once the claim has ended
 
-	settlement, err := s.settle(ctx, op)
+	result, err := s.do(ctx, op)
+	if err == nil && op.kind != opRelease && lease.mayHaveLostClaim(result) {
+		result, err = s.repairAndRepeat(ctx, op)
+	}
+	if err != nil {
+		return 0, err
+	}
+
+	settlement, err := result.settlement(op.kind)
 	if err != nil {
 		return 0, err
 	}

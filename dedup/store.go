@@ -62,19 +62,22 @@ func NewMemory(opts ...Option) *Store { return newStore(newMemory(), opts) }
 func newStore(backend backend, opts []Option) *Store {
 	batcher := newBatcher(backend)
 	metrics := newMetrics()
+	renewer := newRenewer(batcher, metrics)
 	store := &Store{
 		backend: backend,
 		batcher: batcher,
-		renewer: newRenewer(batcher, metrics),
+		renewer: renewer,
 		async:   newAsyncRequests(batcher, metrics),
 		metrics: metrics,
 		closeOnce: sync.OnceValue(func() error {
 			batcher.close()
+			renewer.repairs.Wait()
 			return backend.close()
 		}),
 	}
 	if redis, isRedis := backend.(*redisBackend); isRedis {
-		store.restorer = newRestorer(redis, batcher)
+		store.restorer = newRestorer(redis, batcher, renewer)
+		renewer.repair = store.restorer.markAfter
 	}
 
 	for _, apply := range opts {

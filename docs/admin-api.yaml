@@ -184,7 +184,7 @@ paths:
         "502": {$ref: '#/components/responses/Problem'}
     delete:
       summary: "Forget a message, so that it is processed as new"
-      description: "With Redis, deleting a success first waits for the replicas: a few seconds, or a minute after one was killed."
+      description: "With Redis, deleting a success, a claim or an unknown outcome first waits for the replicas: a few seconds, or five minutes after one was killed."
       operationId: forget
       parameters:
         - {name: queue, in: path, required: true, schema: {type: string}}

@@ -20,13 +20,16 @@
  *   drained          long work: when the drain answers, none of those jobs is running
  *   not_early        retry now: no POST before the time that a Retry-After has named
  *   one_copy         retry now: the command leaves no second copy of a message
- *   stays_forgotten  restore: no replica writes a success again that an operator has deleted
- *   keeps_claims     restore: no success is written again over another replica's claim
+ *   no_repeat        restore: no duplicate is POSTed while a listed replica remembers the record that was lost
+ *   stays_forgotten  restore: no replica writes a record again that was deleted on purpose
+ *   keeps_newer      restore: no record is written again over a later one
+ *   success_wins     restore: a success replaces an unknown outcome that was written again
+ *   keeps_memory     restore: a replica that has stayed listed misses no recall, which would make it drop everything
  *   enough_dead_ids  of the model itself: its bound was not met
  */
 mtype = { everything, no_loss, one_at_a_time, after_success, claim_after_ack, flagged, second_unknown, once_only, letter_final, not_blamed,
           settles, enough_dead_ids, after_report, late_done, stays_dead, within_cap, drained, outlasts_page, not_early, one_copy,
-          stays_forgotten, keeps_claims };
+          no_repeat, stays_forgotten, keeps_newer, success_wins, keeps_memory };
 
 #ifndef ONLY
 #define ONLY everything

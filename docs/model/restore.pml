@@ -1,56 +1,75 @@
 /*
- * A replica that writes a lost success again, and an operator who forgets it: dedup/restore.go, dedup/recall.go and
- * dedup/scripts/checkin.lua. There is one ID, with one success. A replica that is cut off is one that takes no step.
+ * A replica (0) that writes a lost record again, a peer (1) that gets the duplicate, and an operator who forgets the record:
+ * dedup/restore.go, dedup/checkin.go, dedup/recall.go and dedup/scripts/checkin.lua. There is one ID. Its record is KIND: a
+ * success, an unknown outcome, or the claim of a running request. A replica that is cut off is one that takes no step.
+ *
+ * To keep the search short, a configuration has either the peer, or with OPERATOR the operator and the end of listings.
  *
  * A write reaches the store before its replica's listing ends, or never. A rollback does not expire a listing.
  */
 #ifndef LOSSES
-#define LOSSES 2
+#define LOSSES 1
+#endif
+#ifndef OTHER_RECALLS
+#define OTHER_RECALLS 0
+#endif
+#ifndef KIND
+#define KIND done
+#endif
+#ifdef OPERATOR
+#define HAS_OPERATOR 1
+#else
+#define HAS_OPERATOR 0
 #endif
 
-mtype = { absent, done, own_claim, other_claim };
+/* stale: an earlier unknown outcome, which the peer has written again. newer: a record that has followed ours. */
+mtype = { absent, done, unknown, running, own_claim, other_claim, stale, newer };
 
 typedef Data {
   mtype record = absent;
-  bit listed;           /* the replica's line */
-  bit covers;           /* its position is that of the success */
+  bit listed;            /* the replica's line */
+  bit restoring;         /* its position is 0 */
+  bit covers;            /* its position is that of the record */
   byte confirmed;
   byte serial, previous; /* the latest recall */
   bit names_id
 }
 Data store, snapshot;
 #define COPY(to, from) \
-  to.record = from.record; to.listed = from.listed; to.covers = from.covers; to.confirmed = from.confirmed; \
-  to.serial = from.serial; to.previous = from.previous; to.names_id = from.names_id
+  to.record = from.record; to.listed = from.listed; to.restoring = from.restoring; to.covers = from.covers; \
+  to.confirmed = from.confirmed; to.serial = from.serial; to.previous = from.previous; to.names_id = from.names_id
 Data empty_store;
+bit canary; /* the replica's; no snapshot has it */
 byte serials;
 
 /* the replica */
-bit in_lease, remembers, added, last_covers, doubts, obstacle, maybe_evicted;
+bit in_lease, remembers, added, expects_line, last_covers, doubts, proven, behind, lacks_canary;
 bit reply_on_way, recalled_meanwhile;
 bit saw_disconnect, saw_eviction;
-byte seen;
+byte seen; /* the serial of its last check-in */
+byte applied = 1; /* a bit for each serial that it has applied */
+#ifdef ONE_SERIAL
+#define IS_APPLIED(serial) (serial == seen)
+#else
+#define IS_APPLIED(serial) (applied & (1 << serial))
+#endif
+
+bit peer_saw_restart = HAS_OPERATOR;
 
 /* for the properties */
-bit succeeded, forgotten;
-bit excused; /* the success may be repeated: it was dropped, or lost twice, or lost in the middle of a step */
+bit recorded, forgotten;
+bit excused = HAS_OPERATOR; /* the work may be repeated: the record was dropped, or lost twice, or lost in the middle of a step */
+bit unsigned_loss = HAS_OPERATOR; /* the record went without a restart, which the peer cannot notice */
+bit line_lost; /* the store has lost the replica's line, or has let it expire */
 bit blind; /* the store has lost data before the deletion, and the replica has not checked in since */
 byte losses;
 
-inline drop() { remembers = 0; recalled_meanwhile = 1; excused = 1 }
+inline drop() { remembers = 0; recalled_meanwhile = reply_on_way; excused = 1 }
 
 inline post(about_id) {
   serials++;
   store.previous = store.serial; store.serial = serials; store.names_id = about_id
 }
-
-#ifdef ALWAYS_WRITES
-#define SIGN_OF_LOSS saw_disconnect
-#elif defined(MARKER_ONLY)
-#define SIGN_OF_LOSS (last_covers && !(store.listed && store.covers))
-#else
-#define SIGN_OF_LOSS (!(store.listed && store.covers) && (last_covers || saw_disconnect))
-#endif
 
 #ifdef KEEPS_UNLISTED
 #define MAY_WRITE (remembers)
@@ -58,29 +77,58 @@ inline post(about_id) {
 #define MAY_WRITE (remembers && in_lease)
 #endif
 
+#define IS_BEHIND (expects_line && (!store.listed || store.restoring || last_covers && !store.covers))
+
+/* The script's part of a check-in. */
+inline write_line(is_behind) {
+#ifdef FULL_POSITION
+  store.restoring = 0;
+#else
+  store.restoring = is_behind;
+#endif
+  store.listed = 1; store.covers = added && !store.restoring;
+  store.confirmed = (seen == store.serial -> seen : 0)
+}
+
+#ifdef MARKER_ONLY
+#define SIGN_OF_LOSS (behind)
+#else
+#define SIGN_OF_LOSS (behind || lacks_canary || saw_disconnect)
+#endif
+
 inline check_in() {
   atomic {
     printf("0: checks in\n");
-    doubts = added && !saw_eviction && (doubts || SIGN_OF_LOSS);
-#ifndef IGNORES_EVICTION
-    maybe_evicted = maybe_evicted || (added && saw_eviction);
+    behind = IS_BEHIND; lacks_canary = !canary;
+    doubts = added && !saw_eviction && (doubts || SIGN_OF_LOSS && (KIND == running || !store.covers));
+#ifdef IGNORES_EVICTION
+    proven = proven || added && (behind || lacks_canary);
+#else
+    proven = proven || added && (behind || lacks_canary || saw_eviction && KIND != running);
 #endif
     saw_disconnect = 0; saw_eviction = 0; blind = 0;
 
-    store.listed = 1; store.covers = added; last_covers = added;
-    store.confirmed = (seen == store.serial -> seen : 0);
+    write_line(behind);
+    expects_line = 1; last_covers = (behind -> last_covers : added);
+
     if
-    :: store.serial != 0 && store.serial != seen && store.names_id -> drop()
+    :: store.serial == 0 || IS_APPLIED(store.serial)
+    :: else ->
+       if
+       :: store.names_id -> drop()
 #ifndef IGNORES_GAP
-    :: store.serial != 0 && store.serial != seen && store.previous != seen -> drop()
+       :: !store.names_id && store.previous != 0 && !IS_APPLIED(store.previous) ->
+          HOLDS(keeps_memory, line_lost || !remembers);
+          drop()
 #endif
-    :: else
+       :: else
+       fi
     fi;
-    seen = store.serial;
+    seen = store.serial; applied = applied | (1 << seen);
 
 #ifndef KEEPS_UNLISTED
     if
-    :: !in_lease && succeeded -> drop()
+    :: !in_lease && recorded -> drop()
     :: else
     fi;
 #endif
@@ -88,50 +136,89 @@ inline check_in() {
   }
 }
 
-inline write_success() {
-  printf("0: writes the success again\n");
+inline write_again() {
+  printf("0: writes the record again\n");
   HOLDS(stays_forgotten, !forgotten);
-  HOLDS(keeps_claims, store.record != other_claim);
-  store.record = done
+  HOLDS(keeps_newer, store.record != newer);
+  store.record = KIND
 }
 
 #ifdef OVERWRITES
-#define WRITABLE (store.record != done)
+#define OUTRANKS (store.record != KIND)
+#elif defined(ONLY_MISSING)
+#define OUTRANKS (store.record == absent || store.record == own_claim)
 #else
-#define WRITABLE (store.record == absent)
+#define OUTRANKS (store.record == absent || store.record == own_claim || store.record == other_claim || store.record == stale)
 #endif
 
-inline mark() {
-  check_in();
+/* Only forget deletes a success. Any other record can have ended at another replica. */
+#ifdef ONLY_SUCCESSES
+#define IS_LOST (KIND == done)
+#elif defined(NEEDS_PROOF)
+#define IS_LOST (proven)
+#elif defined(NEEDS_NO_PROOF)
+#define IS_LOST (true)
+#else
+#define IS_LOST (KIND == done || proven)
+#endif
+
+inline announce() {
   atomic {
     if
-    :: doubts && MAY_WRITE && WRITABLE -> write_success()
-    :: doubts && MAY_WRITE && store.record == own_claim -> obstacle = 1
+    :: behind && store.listed && !saw_disconnect -> store.restoring = 0; store.covers = added; last_covers = added
     :: else
     fi;
-    doubts = 0
+    canary = canary || lacks_canary;
+    behind = 0; lacks_canary = 0
   }
 }
 
-#define IS_LOST (obstacle || maybe_evicted)
+inline mark() {
+  check_in();
+#ifdef BACK_EARLY
+  announce();
+#endif
+  atomic {
+    if
+    :: doubts && IS_LOST && MAY_WRITE && OUTRANKS -> write_again()
+    :: else
+    fi;
+    HOLDS(success_wins, !(doubts && MAY_WRITE && store.record == stale));
+    doubts = 0
+  };
+  announce()
+}
+
+#define MAY_REPEAT (forgotten || excused || !in_lease)
 
 active proctype replica() {
+  bit reply_lost = HAS_OPERATOR;
+
 end:
   do
   :: mark()
-  :: atomic { in_lease && !succeeded && store.record == absent ->
-       printf("0: records the success\n");
-       store.record = done; succeeded = 1; reply_on_way = 1; recalled_meanwhile = 0; excused = 0 }
+  :: atomic { !reply_lost && losses > 0 -> printf("0: checks in, and the reply is lost\n");
+       reply_lost = 1; behind = IS_BEHIND; write_line(behind); behind = 0; saw_disconnect = 1;
+#ifndef FULL_POSITION
+       store.covers = store.covers && (last_covers || !added) /* the replica doubts from the position that it knows */
+#endif
+     }
+  :: atomic { in_lease && !recorded && store.record == absent && canary ->
+       printf("0: writes the record\n");
+       store.record = KIND; recorded = 1; reply_on_way = 1; recalled_meanwhile = 0;
+       excused = HAS_OPERATOR; unsigned_loss = HAS_OPERATOR }
   :: atomic { reply_on_way ->
        printf("0: gets the reply\n");
        reply_on_way = 0; added = 1;
 #ifdef REMEMBERS_LATE
-       remembers = 1
+       remembers = 1;
 #else
-       remembers = !recalled_meanwhile
+       remembers = !recalled_meanwhile;
 #endif
+       recalled_meanwhile = 0
      }
-  :: atomic { added && store.record == absent -> printf("0: claims a duplicate as new\n"); store.record = own_claim };
+  /* The duplicate of a running request waits in its replica, so only the peer claims it. */
+  :: atomic { OTHER_RECALLS < 2 && added && KIND != running && store.record == absent -> printf("0: claims a duplicate as new\n"); store.record = own_claim };
 #ifndef NO_RECHECK
      if
      :: remembers && in_lease -> mark()
@@ -140,46 +227,92 @@ end:
 #endif
      atomic {
        if
-       :: IS_LOST && MAY_WRITE -> if :: store.record == own_claim -> write_success() :: else fi
+#ifndef NO_RECHECK
+       :: IS_LOST && MAY_WRITE -> if :: store.record == own_claim -> write_again() :: else fi
        :: !(IS_LOST && MAY_WRITE) && store.record == own_claim ->
+#else
+       :: store.record == own_claim ->
+#endif
           printf("0: POSTs\n");
-          HOLDS(after_success, forgotten || excused || !in_lease);
+          HOLDS(no_repeat, MAY_REPEAT);
           break
        :: else
-       fi;
-       obstacle = 0
+       fi
      }
   od
 }
 
-#ifdef NO_WAIT
-#define ALL_CONFIRMED true
+#ifdef NO_HOLD
+#define IS_BACK true
+#elif defined(NO_CANARY)
+#define IS_BACK (store.listed && !store.restoring)
 #else
-#define ALL_CONFIRMED (!store.listed || store.confirmed >= awaited)
+#define IS_BACK (store.listed && !store.restoring && canary)
+#endif
+
+/* Its claim can reach the store before it knows of the restart. It then waits, and claims again. */
+active [1 - HAS_OPERATOR] proctype peer() {
+end:
+  if
+  :: atomic { KIND == done && recorded && store.record == absent && losses > 0 ->
+       printf("1: writes an earlier unknown outcome again\n"); store.record = stale }
+  :: atomic { KIND != done && store.record == KIND && added -> printf("1: ends the record, after a lookup\n");
+       store.record = absent; forgotten = (losses == 0); excused = 1; losses = LOSSES }
+  :: atomic { KIND != done && recorded && store.record != own_claim -> printf("1: records a success\n"); store.record = newer; excused = 1 }
+  :: atomic { recorded && store.record == absent -> printf("1: claims a duplicate as new\n"); store.record = other_claim };
+end_waiting:
+     atomic {
+       !peer_saw_restart || IS_BACK -> /* or its patience ends, which the protocol does not cover */
+       if
+       :: store.record == other_claim -> printf("1: POSTs\n"); HOLDS(no_repeat, MAY_REPEAT || unsigned_loss); excused = 1
+       :: else
+       fi
+     }
+  fi
+}
+
+#ifdef NO_WAIT
+#define ALL_CONFIRMED(serial) true
+#else
+#define ALL_CONFIRMED(serial) (!store.listed || store.confirmed >= serial)
+#endif
+
+#ifdef REPLACES_RECALL
+#define MAY_POST true
+#else
+#define MAY_POST ALL_CONFIRMED(store.serial)
+#endif
+
+#ifdef TRUSTS_LATER
+#define IS_POSTED (awaited != 0 && store.serial >= awaited)
+#else
+#define IS_POSTED (awaited != 0 && (store.serial == awaited || store.previous == awaited))
 #endif
 
 inline delete() {
   if
-  :: store.record == done -> printf("operator: deletes the record\n"); store.record = absent; forgotten = 1
+  :: store.record == KIND -> printf("operator: deletes the record\n"); store.record = absent; forgotten = 1
   :: else
   fi
 }
 
-active proctype operator() {
+active [HAS_OPERATOR] proctype operator() {
   byte awaited;
 
 end:
-#ifdef UNANNOUNCED /* DEL, or forget by a release that sends no recall, after the next renewal of the markers */
-  atomic { store.record == done && store.covers && !doubts -> delete() }
+#ifdef UNANNOUNCED /* DEL, or forget by a release that sends no recall for this record */
+  atomic { store.record == KIND && store.covers && !doubts -> delete() }
+#elif defined(OTHER_IDS)
+  false
 #else
-  store.record == done;
+  store.record == KIND;
 #ifdef DELETES_FIRST
   atomic { delete() };
 #endif
 end_waiting:
   do
-  :: atomic { awaited == 0 || store.serial < awaited -> printf("operator: posts the recall\n"); post(1); awaited = serials }
-  :: atomic { awaited != 0 && store.serial >= awaited && ALL_CONFIRMED -> break }
+  :: atomic { !IS_POSTED && MAY_POST && serials < 5 -> printf("operator: posts the recall\n"); post(1); awaited = serials }
+  :: atomic { IS_POSTED && ALL_CONFIRMED(awaited) -> break }
   od;
   atomic { delete() }
 #endif
@@ -194,31 +327,39 @@ end_waiting:
 #ifdef STRICT_EVICTIONS
 #define MAY_EVICT_LIST (store.listed)
 #else
-#define MAY_EVICT_LIST (store.listed && !doubts) /* not between a check-in and its writes */
+#define MAY_EVICT_LIST (store.listed && !doubts && !saw_disconnect) /* not between a loss and its writes */
 #endif
 
 inline lost() {
   losses++;
-  blind = !forgotten;
+  blind = HAS_OPERATOR && !forgotten;
+  line_lost = line_lost || OTHER_RECALLS > 0 && !store.listed;
   excused = excused || losses > 1 || reply_on_way || store.record == own_claim
 }
 
+inline restarts() { canary = HAS_OPERATOR && canary; saw_disconnect = 1; peer_saw_restart = 1; excused = excused || lacks_canary || behind }
+
 active proctype world() {
-  bit saved, other_recalled;
+  bit saved;
+  byte other_recalls;
 
 end:
   do
-  :: atomic { in_lease -> printf("time: the replica's lease ends\n"); in_lease = 0 }
-  :: atomic { !in_lease && store.listed -> printf("time: its listing expires\n"); store.listed = 0 }
-  :: atomic { succeeded && !saw_disconnect -> printf("wire: the store restarts with all its data\n"); saw_disconnect = 1 }
-  :: atomic { succeeded && store.record == absent -> printf("1: claims a duplicate\n"); store.record = other_claim; excused = 1 }
-  :: atomic { succeeded && !other_recalled && losses == 0 -> printf("operator: recalls another ID\n"); post(0); other_recalled = 1 }
-  :: atomic { !saved && store.listed -> printf("wire: the store makes a snapshot\n"); COPY(snapshot, store); saved = 1 }
-  :: atomic { MAY_LOSE -> printf("wire: the store comes back empty\n"); COPY(store, empty_store); saved = 0; saw_disconnect = 1; lost() }
-  :: atomic { MAY_LOSE && saved -> printf("wire: the store is rolled back\n"); COPY(store, snapshot); saw_disconnect = 1; lost() }
-  :: atomic { MAY_LOSE && store.record == done -> printf("wire: the record is evicted\n"); store.record = absent; saw_eviction = 1; lost() }
+  :: atomic { HAS_OPERATOR && in_lease -> printf("time: the replica's lease ends\n"); in_lease = 0 }
+  :: atomic { !in_lease && store.listed -> printf("time: its listing expires\n"); store.listed = 0; store.covers = 0; line_lost = (OTHER_RECALLS > 0) }
+  :: atomic { OTHER_RECALLS == 0 && recorded && !saw_disconnect -> printf("wire: a connection breaks\n"); saw_disconnect = 1 }
+  :: atomic { recorded && other_recalls < OTHER_RECALLS && MAY_POST -> printf("operator: recalls another ID\n"); post(0); other_recalls++ }
+  :: atomic { !saved && store.listed && LOSSES > 0 -> printf("wire: the store makes a snapshot\n"); COPY(snapshot, store); saved = 1 }
+  :: atomic { MAY_LOSE -> printf("wire: the store comes back empty\n"); COPY(store, empty_store); saved = 0; restarts(); lost() }
+  :: atomic { MAY_LOSE && saved -> printf("wire: the store is rolled back\n"); COPY(store, snapshot); restarts(); lost() }
+#ifndef RESTARTS_ONLY
+  :: atomic { MAY_LOSE && store.record == done -> printf("wire: a shard without the list comes back empty\n");
+       store.record = absent; unsigned_loss = 1; lost() }
+  :: atomic { MAY_LOSE && store.record == KIND && KIND != running -> printf("wire: the record is evicted\n");
+       store.record = absent; saw_eviction = 1; unsigned_loss = 1; lost() }
   :: atomic { MAY_LOSE && MAY_EVICT_LIST -> printf("wire: the list is evicted\n");
-       store.listed = 0; store.covers = 0; store.confirmed = 0; store.serial = 0; store.previous = 0; store.names_id = 0;
+       store.listed = 0; store.covers = 0; store.restoring = 0; store.confirmed = 0; store.serial = 0; store.previous = 0; store.names_id = 0;
        saw_eviction = 1; lost() }
+#endif
   od
 }

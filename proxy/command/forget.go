@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"time"
 
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/records/inspect"
@@ -19,7 +20,7 @@ func forgetCommand() Command {
 After an unknown outcome, a duplicate can then repeat the work: use the actions done and retry of dead-letters instead.
 Needs --force if a request may be in flight, and --done if the message has succeeded.
 If a replica changes the record meanwhile, the record is checked again before it is deleted.
-With Redis, --done first waits until no replica remembers the success: a few seconds, or a minute after a replica was killed.
+With Redis, it first waits until no replica remembers the record: a few seconds, or five minutes after a replica was killed.
 
 Without ID, it prepares a replay: --done with --since, --until or --ids deletes the selected successes of the queue, and no other
 records. It asks first on a terminal, and is safe to interrupt. Without --ids, it needs Redis and the permission +scan.
@@ -57,7 +58,9 @@ Exit code 0 if a record was deleted, and after a dry run; 1 if there is none or 
 func forget(
 	ctx context.Context, c *invocation, query *inspect.Query, store recordStore, options inspect.ForgetOptions,
 ) error {
+	stopExplaining := explainLongWait(c)
 	deleted, err := store.Forget(ctx, options)
+	stopExplaining()
 	if err != nil {
 		printErr := c.printResult(map[string]any{"forgotten": false, "problem": err.Error()}, noText)
 		return errors.Join(err, printErr)
@@ -66,4 +69,21 @@ func forget(
 	text := fmt.Sprintf("forgotten. %s\n\nIt was:\n%s",
 		inspect.AfterForget(query.Queue, deleted), c.pasteableRecord(query.Queue, deleted).Text(query.Queue))
 	return c.printResult(map[string]any{"forgotten": true, "was": deleted}, text)
+}
+
+// explainLongWait says why forget takes longer than the replicas need to answer, unless stop is called first.
+func explainLongWait(c *invocation) (stop func()) {
+	const usualWait = 15 * time.Second
+
+	printed := make(chan struct{})
+	timer := time.AfterFunc(usualWait, func() {
+		defer close(printed)
+		c.reportProgress("still waiting: with Redis, this takes up to five minutes after a replica was killed or cut off")
+	})
+
+	return func() {
+		if !timer.Stop() {
+			<-printed
+		}
+	}
 }

@@ -25,15 +25,14 @@ const (
 	markFailures = 4
 	// evictionLogInterval limits the log lines about evictions, because a full server evicts keys all the time.
 	evictionLogInterval = time.Hour
-	// restoreLogInterval limits the log lines about successes that were written again, for the same reason.
+	// restoreLogInterval limits the log lines about records that were written again, for the same reason.
 	restoreLogInterval = time.Minute
 )
 
 // markFunc renews the store's marker for each key prefix, and returns what the markers show. See dedup.Store.Mark.
 type markFunc func(ctx context.Context, prefixes ...string) (dedup.Marker, error)
 
-// lossWatch reports when the store has lost records, which it notices by markers in the store. It never holds back a
-// message.
+// lossWatch reports when the store has lost records, which it notices by markers in the store.
 type lossWatch struct {
 	mark      markFunc
 	log       *slog.Logger
@@ -45,7 +44,7 @@ type lossWatch struct {
 
 	// Owned by run.
 	failuresInARow int
-	restored       int // the successes written again that the log has reported
+	restored       int // the records written again that the log has reported
 	restoreLog     logging.Throttle
 	evictionLog    logging.Throttle
 }
@@ -158,14 +157,14 @@ func (w *lossWatch) recordLoss(marker dedup.Marker) {
 		"cause", marker.Cause, "noticed", marker.Lost.UTC().Format(time.RFC3339), "hint", remedy.Text("run `rabbitonce check`"))
 }
 
-// logRestored logs how many successes have been written again since its last line. total counts from the start.
+// logRestored logs how many records have been written again since its last line. total counts from the start.
 func (w *lossWatch) logRestored(total int) {
 	if total <= w.restored {
 		return
 	}
 
 	if _, mayLog := w.restoreLog.Admit(); mayLog {
-		w.log.Warn("recent successes were missing from the store, and were written again", "count", total-w.restored)
+		w.log.Warn("recent records were missing from the store, and were written again", "count", total-w.restored)
 		w.restored = total
 	}
 }

@@ -6,15 +6,17 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"rabbitonce/proxy/test/faults/check"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/testkit"
 )
 
-// TestFailOver: a store that fails over forgets what its replica had not received yet. That costs repeats, which are counted, and
-// no message. With DEDUP_WAIT_REPLICAS no success is forgotten.
+// TestFailOver: a store that fails over forgets what its replica had not received yet. The replicas write that again. It
+// can cost repeats, which are counted, but no message. With DEDUP_WAIT_REPLICAS no success is forgotten.
 func TestFailOver(t *testing.T) {
 	for _, waits := range []int{0, 1} {
 		t.Run(fmt.Sprintf("DEDUP_WAIT_REPLICAS=%d", waits), func(t *testing.T) {
@@ -35,8 +37,19 @@ func TestFailOver(t *testing.T) {
 			h, err := s.round(firstSeed(t), 20*time.Second, p.lanes())
 			must.Succeed(t, err)
 			judgeFailOver(t, waits, h)
+
+			if waits == 0 && !slices.ContainsFunc(s.replicas, hasWrittenAgain) {
+				t.Error("inconclusive: without waiting, no record was forgotten")
+			}
 		})
 	}
+}
+
+// hasWrittenAgain reports whether a replica has found records missing from the store.
+func hasWrittenAgain(r *replica) bool {
+	return slices.ContainsFunc(r.current().Logs.Lines(), func(line testkit.LogLine) bool {
+		return strings.HasSuffix(line.Message(), "were written again")
+	})
 }
 
 // judgeFailOver: what a forgotten record costs is allowed. Whatever has its ID is a new message then, also what would have been
@@ -69,8 +82,5 @@ func judgeFailOver(t *testing.T, waits int, h *check.History) {
 
 	if len(forbidden.Violations) > 0 {
 		t.Errorf("the fail-over does not explain:\n%s", explain(h, forbidden))
-	}
-	if waits == 0 && broken[check.Unrecorded] == 0 {
-		t.Error("inconclusive: without waiting, no success was forgotten")
 	}
 }

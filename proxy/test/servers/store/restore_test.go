@@ -4,9 +4,14 @@ package store
 
 import (
 	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/test/kit/fixture"
 	"rabbitonce/proxy/test/kit/testkit"
 )
@@ -70,7 +75,7 @@ func TestDuplicatesAreSkippedAfterALoss(t *testing.T) {
 
 			r.WaitOutcomes(map[string]float64{"done": 100, "duplicate": 100})
 			d.Once(ids...)
-			r.WaitLog("recent successes were missing from the store, and were written again")
+			r.WaitLog("recent records were missing from the store, and were written again")
 		})
 	}
 }
@@ -92,10 +97,92 @@ func TestForgetOutlastsACrashOfTheStore(t *testing.T) {
 	r.WaitOutcomes(map[string]float64{"done": 3, "duplicate": 1})
 	d.Posts("replayed", 2)
 
-	// A replica that has stopped is not waited for. Its listing would last for a minute.
+	// A replica that has stopped is not waited for. Its listing would last for five minutes.
 	r.Terminate()
 	forget := d.Process(d.Settings(), "timeout", "45", fixture.Shared.Binary.Path, "forget", d.Queue, "kept", "--done")
 	if output, err := forget.CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, output)
+	}
+}
+
+// Catches: the first replica that is back takes the duplicates of what the others have done, are doing, or may have done.
+func TestThreeReplicasRepeatNothingAfterRedisReturnsEmpty(t *testing.T) {
+	t.Parallel()
+	redis := fixture.New(t).StartRedis(testkit.RedisOptions{Volatile: true})
+	d := fixture.NewDeploymentOn(t, fixture.Shared.Broker, redis, nil)
+	b := fixture.NewBacklog(d)
+	b.StartReplicas(3)
+	awaitNextCheckIns(d, redis)
+	d.Answered(b.PublishOrders(100)...)
+
+	release := make(chan struct{})
+	late := testkit.Action{Works: true, Status: http.StatusGatewayTimeout}
+	slow := testkit.Action{Works: true, Wait: release}
+	unknown := b.PublishWithFirstAnswers(map[string]testkit.Action{"late-0": late, "late-1": late, "late-2": late})
+	d.WaitDepth(d.Dead, len(unknown))
+	running := b.PublishWithFirstAnswers(map[string]testkit.Action{"slow-0": slow, "slow-1": slow, "slow-2": slow})
+	for _, id := range running {
+		d.Begun(id, 1)
+	}
+
+	d.Must(redis.Kill())
+	d.Publish(slices.Concat(running, unknown, b.Orders)...)
+	d.Outage(5 * time.Second)
+	d.Must(redis.Start(d.Ctx))
+
+	d.Answered(b.PublishOrders(1)...) // it stands behind all duplicates
+	close(release)
+	b.Audit(unknown...)
+}
+
+// awaitNextCheckIns returns once each replica has checked in again, and so knows of all the others.
+func awaitNextCheckIns(d *fixture.Deployment, redis *testkit.Redis) {
+	d.Helper()
+	read := func() []string {
+		list, err := redis.Ask("GET " + id.CheckInKey(id.MarkerKey(d.Queue, 0), 0))
+		d.Must(err)
+		return regexp.MustCompile(`(?m)^\S+ \d+ \d+ \d+`).FindAllString(list, -1)
+	}
+
+	before := read()
+	d.Until("each replica has checked in again", func() (bool, error) {
+		return !slices.ContainsFunc(read(), func(line string) bool { return slices.Contains(before, line) }), nil
+	})
+}
+
+// Catches: a list of check-ins or a recall that the other release cannot read.
+func TestForgetReachesTheReplicasOfBothReleases(t *testing.T) {
+	t.Parallel()
+	const firstWithCheckIns = "151b484d5a8a284383ed25f0783bd6f71931b18c"
+	earlier, present := fixture.BuildCommit(t, firstWithCheckIns), fixture.Shared.Binary
+
+	redis := fixture.New(t).StartRedis(testkit.RedisOptions{Volatile: true})
+
+	// Each replica has a queue of its own, and two successes. The other release forgets one of them.
+	var replicas []*fixture.Replica
+	for _, binary := range []*testkit.Binary{earlier, present} {
+		d := fixture.NewDeploymentOn(t, fixture.Shared.Broker, redis, nil)
+		d.Defaults = fixture.DefaultPolicy().With(fixture.Env{"DEDUP_PREFIX": "shared"})
+
+		r := d.StartBinary(binary)
+		r.WaitConsuming()
+		d.Publish("replayed", "kept")
+		r.WaitSettled("done", 2)
+		replicas = append(replicas, r)
+	}
+	for i, binary := range []*testkit.Binary{present, earlier} {
+		d := replicas[i].Deployment
+		if output, err := d.Process(d.Settings(), binary.Path, "forget", d.Queue, "replayed", "--done").CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, output)
+		}
+	}
+
+	test := fixture.New(t)
+	test.Must(redis.Kill())
+	test.Must(redis.Start(test.Ctx))
+
+	for _, r := range replicas {
+		r.Deployment.Publish("replayed", "kept")
+		r.WaitOutcomes(map[string]float64{"done": 3, "duplicate": 1})
 	}
 }

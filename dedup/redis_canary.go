@@ -1,0 +1,27 @@
+package dedup
+
+import (
+	"context"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// A replica's canary is a script that does nothing, and holds the replica's name. Redis neither saves nor replicates its
+// script cache, so a restart or a failover kills the canary. Unlike the run_id of INFO, that needs no permission beyond those
+// of a claim, and any replica can see it. The key only leads a call to its server.
+
+func canaryScript(name string) string { return "return 1 -- rabbitonce " + name }
+
+// plantCanary gives the server of a key the canary of a replica.
+func (b *redisBackend) plantCanary(ctx context.Context, key, name string) error {
+	return withRemedy(b.client.Eval(ctx, canaryScript(name), []string{key}).Err())
+}
+
+// hasCanary reports whether the server of a key has the canary of a replica.
+func (b *redisBackend) hasCanary(ctx context.Context, key, name string) (bool, error) {
+	err := b.client.EvalSha(ctx, scriptHash(canaryScript(name)), []string{key}).Err()
+	if redis.HasErrorPrefix(err, "NOSCRIPT") {
+		return false, nil
+	}
+	return err == nil, withRemedy(err)
+}
