@@ -30,7 +30,7 @@ services:
 
   redis:
     image: redis:8
-    # rabbitonce's records must survive a restart (appendonly) and never be evicted.
+    # rabbitonce's records must survive a power cut (appendonly, appendfsync) and never be evicted.
     command: ["redis-server", "/run/secrets/redis.conf"]
     volumes:
       - redis:/data

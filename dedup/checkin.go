@@ -243,6 +243,19 @@ func (r *restorer) isBack(ctx context.Context, key, name string, peers map[strin
 	return r.backend.hasCanary(ctx, key, name)
 }
 
+// checksIn reports whether another replica was alive at this one's last check-in.
+func (r *restorer) checksIn(name string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	for _, list := range r.lists {
+		if line, isListed := list.peers[name]; isListed && !line.isSilent(name) {
+			return true
+		}
+	}
+	return false
+}
+
 // StopRestoring ends what [Store.Mark] does for lost records, so that [Store.Forget] in other processes does not wait
 // for this one. Call it before the process exits.
 func (s *Store) StopRestoring(ctx context.Context) error {

@@ -24,6 +24,7 @@ type redisBackend struct {
 	markers    markerHistory
 	evictions  map[string]evictionCount // by address; guarded by markers.mu
 	recent     *recentRecords
+	failsOver  bool // Sentinel or a cluster
 
 	evictionsSeen atomic.Int64 // how often a renewal of the markers has found new evictions
 
@@ -46,6 +47,7 @@ func newRedis(cfg Config, settings *redisSettings) *redisBackend {
 		markers:    markerHistory{seen: map[string]markerValue{}},
 		evictions:  map[string]evictionCount{},
 		recent:     newRecentRecords(),
+		failsOver:  cfg.RedisCluster || cfg.RedisSentinelMaster != "",
 	}
 
 	options := settings.UniversalOptions

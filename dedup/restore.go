@@ -26,6 +26,8 @@ const restoreLease = 5 * time.Minute
 //   - After an eviction it writes a record only when its duplicate arrives. On a full server, each further write would evict
 //     another record.
 //
+// What a replica knew that has died with Redis, nobody can write again. senders.go covers its claims.
+//
 // A database gets no restorer. It may be restored together with the service's work, whose replay must not be skipped.
 type restorer struct {
 	backend restoringBackend
@@ -43,7 +45,8 @@ type restorer struct {
 	// Written under mu, and read by every claim:
 	disconnects atomic.Int64 // the dialer's count when the last complete check-in began
 	awaitsPeers atomic.Bool
-	recalls     atomic.Int64 // how often records were dropped
+	recalls     atomic.Int64              // how often records were dropped
+	lostAt      atomic.Pointer[time.Time] // see lastLoss
 
 	mu          sync.Mutex // held during a whole check-in with its writes, so that no recall is confirmed in between
 	prefixes    []string
@@ -74,6 +77,8 @@ type restoringBackend interface {
 	postRecall(ctx context.Context, key, scope string, posted int64) (serial int64, unconfirmed int, err error)
 	plantCanary(ctx context.Context, key, name string) error
 	hasCanary(ctx context.Context, key, name string) (bool, error)
+	changeSenders(ctx context.Context, key string, add sender, remove ...string) ([]sender, error)
+	losesNoWrite(ctx context.Context) bool
 	countEvictions() int64
 	countDisconnects() int64
 }
@@ -149,7 +154,16 @@ func (r *restorer) doubtLocked(after int64, proven bool) {
 	if proven {
 		r.doubt.claims = true
 		r.lostUpTo = r.doubt.upTo
+		r.lostAt.Store(new(time.Now()))
 	}
+}
+
+// lastLoss returns when this process last found that Redis had restarted or lost data, or the zero time.
+func (r *restorer) lastLoss() time.Time {
+	if at := r.lostAt.Load(); at != nil {
+		return *at
+	}
+	return time.Time{}
 }
 
 // mayBeLostLocked reports whether the absence of a result would be a loss.

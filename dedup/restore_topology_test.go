@@ -4,6 +4,7 @@ package dedup
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 )
 
@@ -42,4 +43,31 @@ func TestSuccessesSurviveTheLossOfEachPrimaryOfACluster(t *testing.T) {
 
 	wantEqual(t, "restored", len(keys)-1, replica.mark())
 	wantVerdicts(t, replica.Store, Claimed, keys[0])
+}
+
+func TestAReplicaThatDiesInAFailoverRaisesDoubt(t *testing.T) {
+	t.Parallel()
+	tr := newTrio(t)
+	cfg := asDocumentedUser(t, tr.config(), tr.primary, tr.replica)
+	dead := startSending(t, cfg, "orders")
+	must(t, within(patience, func() error { return newClient(t, tr.replica).Get(t.Context(), dead.key).Err() }))
+
+	must(t, tr.primary.kill())
+
+	wantEqual(t, "doubted", heldBySender, startSending(t, cfg, "orders").redeliver(2*heldBySender))
+}
+
+func TestAReplicaThatDiesWithAnyPrimaryOfAClusterRaisesDoubt(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 0, "--appendonly", "yes", "--appendfsync", "always")
+
+	for i, primary := range c.primaries {
+		queue := fmt.Sprint("orders-", i)
+		startSending(t, c.config(), queue)
+
+		must(t, errors.Join(primary.kill(), primary.start()))
+		must(t, within(patience, c.complete))
+
+		wantEqual(t, "doubted", heldBySender, startSending(t, c.config(), queue).redeliver(2*heldBySender))
+	}
 }

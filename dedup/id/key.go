@@ -56,6 +56,11 @@ func CheckInKey(sibling string, n int) string {
 	return escapedPrefix + ":%marker:replicas:" + strconv.Itoa(n)
 }
 
+// SendersKey returns the key that lists the replicas that may have requests of a consumer in flight.
+func SendersKey(prefix, consumer string) string {
+	return keyEscaper.Replace(prefix) + ":%marker:senders:" + keyEscaper.Replace(consumer)
+}
+
 // ConsumerBase returns what all keys of a consumer's records begin with.
 func ConsumerBase(prefix, consumer string) string {
 	return keyEscaper.Replace(prefix) + ":" + keyEscaper.Replace(consumer)

@@ -21,6 +21,8 @@
  *   not_early        retry now: no POST before the time that a Retry-After has named
  *   one_copy         retry now: the command leaves no second copy of a message
  *   no_repeat        restore: no duplicate is POSTed while a listed replica remembers the record that was lost
+ *                    crash: no redelivery is POSTed as new after its request was sent
+ *   no_needless_doubt  crash: a message that was never sent is doubted only if Redis has restarted and a process was killed
  *   stays_forgotten  restore: no replica writes a record again that was deleted on purpose
  *   keeps_newer      restore: no record is written again over a later one
  *   success_wins     restore: a success replaces an unknown outcome that was written again
@@ -29,7 +31,7 @@
  */
 mtype = { everything, no_loss, one_at_a_time, after_success, claim_after_ack, flagged, second_unknown, once_only, letter_final, not_blamed,
           settles, enough_dead_ids, after_report, late_done, stays_dead, within_cap, drained, outlasts_page, not_early, one_copy,
-          no_repeat, stays_forgotten, keeps_newer, success_wins, keeps_memory };
+          no_repeat, stays_forgotten, keeps_newer, success_wins, keeps_memory, no_needless_doubt };
 
 #ifndef ONLY
 #define ONLY everything

@@ -34,6 +34,10 @@ func (q *Queue) Run(abortCtx, drainCtx context.Context) {
 	stopMember := q.member.Start(q.activity)
 	defer stopMember()
 
+	// In a reboot, the store is gone before the last answer.
+	context.AfterFunc(drainCtx, func() { q.member.Senders.Leave() })
+	defer q.member.Senders.Leave() // waits for that call
+
 	stopKeeper := q.source.Keeper.Start(abortCtx)
 	defer stopKeeper()
 

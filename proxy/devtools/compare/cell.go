@@ -34,6 +34,7 @@ type cell struct {
 	broker, store, way *testkit.FaultProxy // between the consumer and the others
 	service            *testkit.Service
 	replicas           []*testkit.Replica // the running ones, and those that were killed
+	ownRedis           *testkit.Redis     // nil unless the trouble has started one
 
 	mu    sync.Mutex
 	first *testkit.Action // what the service does with the first request; nil is to work
@@ -199,6 +200,9 @@ func (c *cell) close() error {
 		if p != nil {
 			err = errors.Join(err, p.Close())
 		}
+	}
+	if c.ownRedis != nil {
+		err = errors.Join(err, c.ownRedis.Close())
 	}
 	if c.service != nil {
 		err = errors.Join(err, c.service.Close())

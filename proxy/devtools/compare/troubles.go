@@ -32,6 +32,7 @@ var troubles = []trouble{
 	{"Redis loses its data, and a copy comes later", storeEmptied},
 	{"the service does the work, and then answers 500", firstly(testkit.Action{Works: true, Status: http.StatusInternalServerError})},
 	{"the service restarts gracefully before it has accepted the request", restartedGracefully},
+	{"the consumer and Redis lose power while the service works", powerCut},
 }
 
 // firstly has the service treat the first request so.

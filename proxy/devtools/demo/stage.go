@@ -219,7 +219,7 @@ func (s *stage) forget() error {
 func (s *stage) keysOf(consumer string) []string {
 	memos := id.MemoBase(s.name, consumer)
 	keys := []string{memos + "members", memos + "member:1", memos + "member:2"} // the story has one restart
-	keys = append(keys, memos+"member:1:work", memos+"member:2:work")
+	keys = append(keys, memos+"member:1:work", memos+"member:2:work", id.SendersKey(s.name, consumer))
 
 	for number := range s.orders {
 		messageID := id.ID{Value: newOrder(number + 1).MessageID}

@@ -141,6 +141,9 @@ func (a *Attempt) claimOnce() (Decision, error) {
 	if err := a.sendClaim(a.claimRequest()); err != nil {
 		return Decision{}, err
 	}
+	if err := a.replaceLostClaim(); err != nil {
+		return Decision{}, err
+	}
 	if err := a.completeForSearch(); err != nil {
 		return Decision{}, err
 	}

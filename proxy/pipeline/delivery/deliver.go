@@ -39,6 +39,7 @@ type Deliverer struct {
 	Refusals    *refusal.Budget
 	Records     *Records
 	Memos       dedup.Memos
+	Senders     *dedup.Senders // nil unless the store is Redis
 	Service     *service.Service
 	Waits       *retry.Waits
 	DeadLetters *deadletter.Publisher

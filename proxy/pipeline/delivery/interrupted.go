@@ -25,7 +25,7 @@ import (
 //     ORDERING, a pause holds the delivery instead.
 
 // returnToBroker decides how an interrupted delivery leaves this process. Usually it is requeued. If a requeue could
-// lose the message, it is moved to a wait queue and acked instead.
+// lose the message or make it a dead letter, it is moved to a wait queue and acked instead.
 func (d *Deliverer) returnToBroker(abortCtx, drainCtx context.Context, m *message.Message) message.Next {
 	if m.Position.MayLackBody() {
 		return message.Requeue() // a copy would need the body
@@ -37,7 +37,7 @@ func (d *Deliverer) returnToBroker(abortCtx, drainCtx context.Context, m *messag
 	switch {
 	case m.Expiry == message.ExpiryBegun: // work has begun on a message that can expire
 		moved = d.Rescuer.Rescue(abortCtx, m, interruption)
-	case d.shouldMove(m, interruption):
+	case d.shouldMove(m, interruption), d.wouldRaiseDoubt(drainCtx, m):
 		ctx, cancel := context.WithTimeout(context.Background(), rescue.PublishTimeout) // outlasts abortCtx
 		defer cancel()
 		moved = d.Waits.Move(ctx, m, config.ReturnStep) == nil

@@ -77,6 +77,10 @@ func (h *heartbeat) exchange(ctx context.Context) error {
 		return err
 	}
 
+	if err := h.member.Senders.Keep(ctx, h.written.activity.State == Consuming); err != nil {
+		return err
+	}
+
 	if !h.joined {
 		if err := h.join(ctx, found); err != nil {
 			return err

@@ -41,7 +41,8 @@ type Options struct {
 // Member registers one queue of this replica in the store, and makes it obey the pause of all replicas. It is safe for
 // concurrent use.
 type Member struct {
-	Gate Gate
+	Gate    Gate
+	Senders *dedup.Senders // nil unless the store is Redis
 
 	opts      Options
 	registry  registry
@@ -71,11 +72,27 @@ type Member struct {
 func NewMember(opts Options) *Member {
 	return &Member{
 		Gate:      Gate{created: time.Now(), timeout: opts.Queue.Forward.Timeout},
+		Senders:   newSenders(opts),
 		opts:      opts,
 		healthyAt: map[string]time.Time{},
 		registry:  newRegistry(opts.Store, opts.Queue),
 		processID: id.Random(),
 	}
+}
+
+// newSenders returns the queue's list of the replicas that may have requests in flight.
+func newSenders(opts Options) *dedup.Senders {
+	queue := opts.Queue
+
+	held := queue.Prefetch
+	if queue.Ordering.Strict() {
+		held = min(held, 2) // the request in flight, and the one before it, whose ack may be on its way
+	}
+
+	warn := func(atMost int) {
+		opts.Log.Warn("Redis and a replica have stopped together: its redeliveries count as unknown outcomes", "at_most", atMost)
+	}
+	return dedup.NewSenders(opts.Store, queue.Dedup.Prefix, queue.Dedup.Consumer, held, warn)
 }
 
 // Start keeps in touch with the store until stop is called. Call stop after the queue's last request has ended.

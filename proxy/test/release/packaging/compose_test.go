@@ -184,7 +184,7 @@ func TestComposeExampleFilesAgree(t *testing.T) {
 	storeURL := parseSecretURL(t, compose, "redis_url")
 	password, _ = storeURL.User.Password()
 	store := strings.Split(doctest.Read(t, compose.Secrets["redis.conf"].File), "\n")
-	for _, line := range []string{"appendonly yes", "maxmemory-policy noeviction", "requirepass " + password} {
+	for _, line := range []string{"appendonly yes", "appendfsync always", "maxmemory-policy noeviction", "requirepass " + password} {
 		if !slices.Contains(store, line) {
 			t.Errorf("redis.conf lacks the line %q", line)
 		}

@@ -1,0 +1,54 @@
+package dedup
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"strings"
+)
+
+//go:embed scripts/senders.lua
+var sendersSource string
+
+// sender is a line in the list of a queue's senders.
+type sender struct {
+	name string
+	held int // how many deliveries it can have sent without acking them
+}
+
+// changeSenders adds a sender to the list under a key, unless it is the zero value, and removes others. It returns the list.
+func (b *redisBackend) changeSenders(ctx context.Context, key string, add sender, remove ...string) ([]sender, error) {
+	line := ""
+	if add.name != "" {
+		line = fmt.Sprintln(add.name, add.held)
+	}
+
+	args := []any{markerLifetime.Milliseconds(), line}
+	for _, name := range remove {
+		args = append(args, name)
+	}
+
+	text, err := b.client.Eval(ctx, sendersSource, []string{key}, args...).Text()
+	if err != nil {
+		return nil, withRemedy(err)
+	}
+
+	var list []sender
+	for line := range strings.Lines(text) {
+		var listed sender
+		if _, err := fmt.Sscan(line, &listed.name, &listed.held); err == nil {
+			list = append(list, listed)
+		}
+	}
+	return list, nil
+}
+
+// losesNoWrite reports whether Redis is a single server that says that it syncs each write before it answers.
+func (b *redisBackend) losesNoWrite(ctx context.Context) bool {
+	if b.failsOver {
+		return false
+	}
+
+	settings := b.single.ConfigGet(ctx, "append*").Val() // empty if the user may not ask
+	return settings["appendonly"] == "yes" && settings["appendfsync"] == "always"
+}

@@ -1,0 +1,87 @@
+/*
+ * Redis and a replica die together: dedup/senders.go and dedup/doubt.go. A replica (0) sends one message. A successor (1) gets
+ * its redelivery. Redis loses any number of its newest writes, but not the replica's listing, which is older than that.
+ *
+ * The successor waits for a replica that has survived. That its patience can end first costs only needless doubt.
+ */
+mtype = { absent, claimed, done };
+
+mtype record = absent, saved_record = absent;
+bit listed, saved_listed; /* the replica is in the list of senders */
+bit canary;
+
+bit alive = 1, stopping, store_down;
+bit holds, sent, redelivered; /* the delivery */
+bit restarted;
+bit was_killed; /* the replica, or the store just after the replica has left the list */
+
+inline save() { saved_record = record; saved_listed = listed }
+
+#ifdef REQUEUES
+#define MOVES false
+#else
+#define MOVES listed
+#endif
+
+active proctype replica() {
+#ifdef NO_LIST
+  atomic { !store_down -> canary = 1; holds = 1 };
+#else
+  atomic { !store_down -> canary = 1; listed = 1; save(); holds = 1 };
+#endif
+end:
+  do
+  :: atomic { alive && !store_down && !stopping && holds && canary && record == absent && !sent ->
+       printf("0: claims, and POSTs\n"); record = claimed; sent = 1 }
+  :: atomic { alive && !store_down && sent && holds -> printf("0: records the success, and acks\n"); record = done; holds = 0 }
+  :: atomic { alive && !store_down && !canary -> printf("0: writes its claim and listing again, and then its canary\n");
+       record = (sent && holds -> claimed : record); listed = !stopping; canary = 1 }
+  :: atomic { alive && !stopping -> printf("0: begins to stop\n"); stopping = 1;
+#ifdef LEAVES_UNREPAIRED
+       listed = listed && store_down;
+#else
+       listed = listed && (store_down || !canary);
+#endif
+       if
+       :: holds && !sent && MOVES -> printf("0: returns the delivery through a wait queue\n"); holds = 0
+       :: holds && !sent && !MOVES -> printf("0: requeues the delivery\n"); holds = 0; redelivered = 1
+       :: else
+       fi }
+#ifdef LEAVES_EARLY
+  :: atomic { alive && listed && !store_down -> printf("0: leaves the list, and goes on\n"); listed = 0 }
+#endif
+  od
+}
+
+#ifdef TRUSTS_FLAG
+#define DOUBTS true
+#elif defined(NO_CANARY)
+#define DOUBTS listed
+#else
+#define DOUBTS (listed && !canary)
+#endif
+
+active proctype successor() {
+end:
+  atomic {
+    redelivered && !store_down && record == absent && (!alive || canary) ->
+    if
+    :: DOUBTS -> printf("1: doubts the redelivery\n"); HOLDS(no_needless_doubt, sent || restarted && was_killed)
+    :: else -> printf("1: POSTs\n"); HOLDS(no_repeat, !sent)
+    fi
+  }
+}
+
+active proctype world() {
+end:
+  do
+  :: atomic { !store_down -> printf("wire: the store syncs\n"); save() }
+  :: atomic { !store_down && !restarted -> printf("wire: the store crashes\n");
+       was_killed = was_killed || saved_listed && !listed;
+       store_down = 1; record = saved_record; listed = saved_listed; canary = 0 }
+  :: atomic { !store_down && !restarted -> printf("wire: the store stops cleanly\n"); store_down = 1; canary = 0 }
+  :: atomic { store_down -> printf("wire: the store is back\n"); store_down = 0; restarted = 1 }
+  :: atomic { alive && (holds || stopping) -> printf("wire: the replica ends\n");
+       alive = 0; was_killed = was_killed || !stopping; redelivered = redelivered || holds; holds = 0 }
+  od
+}
