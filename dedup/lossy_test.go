@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 )
 
@@ -79,8 +80,7 @@ func (p *lossyProxy) takes(request []byte) bool {
 	return true
 }
 
-// serve passes on one request and its answer after the other. What the tests
-// send and get fits into one read each.
+// serve passes both directions on as they come, because a long request, such as a script, takes several reads.
 func (p *lossyProxy) serve(client net.Conn) {
 	defer client.Close()
 	p.mu.Lock()
@@ -90,23 +90,29 @@ func (p *lossyProxy) serve(client net.Conn) {
 	if err != nil {
 		return
 	}
-	defer server.Close()
-	buffer := make([]byte, 64<<10)
-	pass := func(from io.Reader, to io.Writer, forward func([]byte) bool) bool {
-		n, err := from.Read(buffer)
-		if err != nil || !forward(buffer[:n]) {
-			return false
-		}
-		_, err = to.Write(buffer[:n])
-		return err == nil
-	}
-	for {
-		lose := false
-		asked := pass(client, server, func(request []byte) bool {
-			lose = p.takes(request)
+
+	var losesAnswer atomic.Bool
+	p.work.Go(func() {
+		defer server.Close()
+		pass(client, server, func(request []byte) bool {
+			if p.takes(request) {
+				losesAnswer.Store(true)
+			}
 			return true
 		})
-		if !asked || !pass(server, client, func([]byte) bool { return !lose }) {
+	})
+	pass(server, client, func([]byte) bool { return !losesAnswer.Load() })
+}
+
+// pass copies until a connection ends, or forward refuses what was read.
+func pass(from io.Reader, to io.Writer, forward func([]byte) bool) {
+	buffer := make([]byte, 64<<10)
+	for {
+		n, err := from.Read(buffer)
+		if err != nil || !forward(buffer[:n]) {
+			return
+		}
+		if _, err := to.Write(buffer[:n]); err != nil {
 			return
 		}
 	}
