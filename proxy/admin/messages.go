@@ -122,6 +122,7 @@ func (a *api) forget(r *request) (any, error) {
 		return nil, err
 	}
 
+	clearDeadlines(r.w) // the wait for a killed replica outlasts the server's timeouts
 	deleted, err := query.Forget(r.Context(), options)
 	if err != nil {
 		return nil, err

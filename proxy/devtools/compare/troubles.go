@@ -57,7 +57,7 @@ func atOnce(c *cell, ctx context.Context) error {
 }
 
 func killedBefore(c *cell, ctx context.Context) error {
-	return c.killedAt(ctx, c.way.Barrier(testkit.ToServer, testkit.Contains("POST ")))
+	return c.killedAt(ctx, c.way.Barrier(testkit.ToServer, testkit.Contains("Idempotency-Key")))
 }
 
 func killedDuring(c *cell, ctx context.Context) error {
