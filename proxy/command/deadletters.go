@@ -85,9 +85,15 @@ type deadLetterCall struct {
 	lastAlarm     string // why the broker blocked the latest progress, or ""
 	incompleteErr error  // set by readSelection if another reader holds dead letters
 
-	forDone bool             // readSelection selects for done
+	expect  string           // the option --expect
+	selects selectFunc       // for readSelection; nil stands for Select
 	scan    deadletters.Scan // set by readSelection
 }
+
+// selectFunc reads the selection for an action.
+type selectFunc func(
+	*deadletters.Queue, context.Context, letter.Selector, deadletters.ProgressFunc,
+) (deadletters.Selection, deadletters.Scan, error)
 
 // deadLetterAction runs an action of dead-letters, once its queue is open.
 type deadLetterAction func(context.Context, *deadLetterCall) error
@@ -313,12 +319,12 @@ func (c *deadLetterCall) readSelection(ctx context.Context) (deadletters.Selecti
 	ctx, stop := c.untilSignal(ctx)
 	defer stop()
 
-	read := c.queue.Select
-	if c.forDone {
-		read = c.queue.SelectDone
+	read := c.selects
+	if read == nil {
+		read = (*deadletters.Queue).Select
 	}
 
-	selected, scan, err := read(ctx, c.selector, c.printProgress)
+	selected, scan, err := read(c.queue, ctx, c.selector, c.printProgress)
 	c.incompleteErr = c.reportSkipped(scan)
 	c.scan = scan
 

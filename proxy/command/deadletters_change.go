@@ -27,28 +27,33 @@ type bulkAction struct {
 	warning     string // printed before the question
 	marksDone   bool
 	deletes     bool
-	guard       guardFunc // may be nil
-	removes     bool      // it sends nothing
+	guard       guardFunc  // may be nil
+	selects     selectFunc // may be nil
+	removes     bool       // it sends nothing
 	run         func(context.Context, *deadLetterCall, deadletters.Selection) (deadletters.Result, error)
 
 	// review, if not nil, prints what the operator should know about the selection, also with --yes.
 	review func(context.Context, *deadLetterCall, deadletters.Selection) error
 
-	all bool // the option --all
-	yes bool // the option --yes
+	all    bool   // the option --all
+	yes    bool   // the option --yes
+	expect string // the option --expect
 }
 
 // declare declares the options that all bulk actions have, and returns the action that runs b.
 func (b *bulkAction) declare(flags *flag.FlagSet) action {
 	flags.BoolVar(&b.all, "all", false, "select all dead letters")
 	flags.BoolVar(&b.yes, "yes", false, "do not ask")
+	flags.Func("expect", "the `checksum` that list or done has printed, so that the retry sends only what the query has covered",
+		setOnce(&b.expect))
 
 	return withSelector(flags, b.selectAndRun)
 }
 
 // selectAndRun applies the action to the selected dead letters, and prints the result even after an error.
 func (b *bulkAction) selectAndRun(ctx context.Context, c *deadLetterCall) error {
-	c.forDone = b.marksDone
+	c.selects = b.selects
+	c.expect = b.expect
 	if b.deletes {
 		c.queue = c.queue.ForDeletion()
 	}
@@ -109,8 +114,13 @@ func (c *deadLetterCall) printMissing(selected deadletters.Selection, result dea
 	}
 }
 
-// missingFrom returns the IDs and names that selector asks for, but that no selected dead letter has.
+// missingFrom returns the IDs and names that selector asks for, but that no selected dead letter has. A list is meant
+// to select only some of them.
 func missingFrom(selected deadletters.Selection, selector letter.Selector) (missing []string) {
+	if selector.List != nil {
+		return nil
+	}
+
 	for _, id := range selected.MissingIDs {
 		missing = append(missing, output.DisplayID(id))
 	}
@@ -134,6 +144,11 @@ func (b *bulkAction) selectAndConfirm(ctx context.Context, c *deadLetterCall) (d
 
 	if b.removes && c.selector.Except {
 		return deadletters.Selection{}, output.Usagef("--except selects the rest for a retry: name what you remove with --ids")
+	}
+
+	isStep := c.selector.Except || b.removes && c.selector.List != nil
+	if b.expect != "" && !isStep {
+		return deadletters.Selection{}, output.Usagef("--expect belongs to done or discard with --ids, or to retry with --except")
 	}
 
 	selected, err := c.readSelection(ctx)
@@ -232,7 +247,8 @@ func retryAction() Command {
 		Short:     "put dead letters back into their queue",
 		Long: "Works as redrive does, but needs a selection and sends only one of equal copies.\n\n" + leftOutHelp + "\n\n" +
 			"A list in --ids or --except asks for unknown outcomes and old dead letters, and needs no store. --except leaves out, and names,\n" +
-			"each dead letter whose value is in the list or shared with another event, or that has none. With an empty list, it asks first.",
+			"each dead letter whose value is in the list or shared with another event, or that has none. It asks first if nothing shows that\n" +
+			"the list belongs to these dead letters.",
 		setup: setupRetryAction,
 	}
 }
@@ -257,17 +273,26 @@ func setupRetryAction(flags *flag.FlagSet) action {
 			return result, c.queue.AdviseRerun(c.selector, began, result, err)
 		},
 	}
-	retry.review = retry.confirmEmptyAnswer
+	retry.review = retry.reviewRest
 	return retry.declare(flags)
 }
 
-// confirmEmptyAnswer asks before an empty list in --except selects everything.
-func (b *bulkAction) confirmEmptyAnswer(ctx context.Context, c *deadLetterCall, selected deadletters.Selection) error {
-	if !c.selector.Except || c.scan.List.Values > 0 || b.yes {
+// reviewRest refuses a retry with --except that the query has not covered. It asks if the list has never matched.
+func (b *bulkAction) reviewRest(ctx context.Context, c *deadLetterCall, selected deadletters.Selection) error {
+	list := c.scan.List
+
+	switch {
+	case !c.selector.Except, c.expect == list.RestChecksum: // done prints that checksum only after a match
+		return nil
+	case c.expect != "" && c.expect != list.Checksum:
+		return output.RefusedError{Text: "nothing was retried: the dead letters or the list have changed since this command was printed, " +
+			"so the query may not cover them. " + c.beginAgain()}
+	case !list.MatchesNone(), b.yes:
 		return nil
 	}
 
-	c.printWarning(emptyAnswerWarning)
+	c.printUnmatched(list)
+	c.printWarning(noMatchWarning)
 	return c.confirm(ctx, fmt.Sprintf("Retry all %d dead letter(s) of %s?", selected.Count, c.queue.Name()))
 }
 
@@ -292,6 +317,7 @@ func setupDoneAction(flags *flag.FlagSet) action {
 		resultLabel: "marked as done",
 		removes:     true,
 		marksDone:   true,
+		selects:     (*deadletters.Queue).SelectDone,
 		question:    "Has the service done the work of %d dead letter(s) of %s?",
 		run: func(ctx context.Context, c *deadLetterCall, selected deadletters.Selection) (deadletters.Result, error) {
 			mark := c.queue.MarkDone
@@ -321,7 +347,8 @@ func (c *deadLetterCall) howToUndo(result deadletters.Result, path string) []str
 	case path != "" && (result.Changed > 0 || options != nil):
 		return []string{"To undo: " + c.commandFor("import", append([]string{path}, options...)...)}
 	case options != nil:
-		return []string{"To undo, with an export from before: " + c.commandFor("import", append([]string{"-"}, options...)...) + " <backup.jsonl"}
+		undo := c.commandFor("import", append([]string{"-"}, options...)...)
+		return []string{"To undo, with an export from before: " + undo + " <" + exportFile(c.selector.Until, c.expect)}
 	default:
 		return nil
 	}
@@ -343,6 +370,7 @@ func setupDiscardAction(flags *flag.FlagSet) action {
 	discard := bulkAction{
 		resultLabel: "discarded",
 		deletes:     true,
+		selects:     (*deadletters.Queue).SelectDiscard,
 		removes:     true,
 		warning:     "their work is discarded: these messages will not be processed",
 		question:    "Discard %d dead letter(s) of %s?",

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/deadletters"
 	"rabbitonce/proxy/output"
 )
@@ -115,6 +116,9 @@ func runImport(ctx context.Context, c *deadLetterCall, undo deadletters.Period) 
 	}
 
 	text += fmt.Sprintf("imported: %d\nalready there: %d\n", result.Imported, result.Present)
+	if err == nil && !undo.IsZero() {
+		text += "To decide about them again: " + c.commandFor("list", "--reason", dedup.ReasonUnknownOutcome.String()) + "\n"
+	}
 	printErr := c.printResult(result, text)
 	return errors.Join(err, printErr)
 }

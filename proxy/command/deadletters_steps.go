@@ -15,13 +15,22 @@ import (
 )
 
 // This file leads from one step to the next, when one query settles many unknown outcomes: list prints the values and the
-// done command, and done prints the retry of the rest. Both commands select only what the listing has shown.
+// done command, and done prints the retry of the rest. --until keeps later dead letters out of both commands. Older ones can
+// appear too, through an import, so each step passes a checksum to the next in --expect.
 
-// answerFile is the suggested name of the file with the query's result.
-const answerFile = "saved.txt"
+const noMatchWarning = "the list has no value of these dead letters. A query that has failed looks the same, and so do " +
+	"the wrong column, several columns and the file of an earlier query. Retry only if the application really has none of them"
 
-const emptyAnswerWarning = "the list has no value of these dead letters. A query that has failed looks the same, and so does " +
-	"the wrong column. Retry only if the application really has none of them"
+const timeInFileName = "20060102-150405"
+
+// exportFile names the export that stands in for the backup of done. The arguments are options of done, so that it can
+// name the same file in its undo.
+func exportFile(until time.Time, checksum string) string {
+	if checksum == "" {
+		return "backup.jsonl"
+	}
+	return output.ShellQuote("backup-" + until.UTC().Format(timeInFileName) + "-" + checksum + ".jsonl")
+}
 
 // printValues prints only the values of the selected dead letters, and to standard error what to do with them.
 func printValues(ctx context.Context, c *deadLetterCall, asSQL bool) error {
@@ -71,7 +80,7 @@ func describePlaces(places []letter.Field) string {
 func (c *deadLetterCall) stepsAfterList(question *deadletters.Question, scan deadletters.Scan) (lines []string) {
 	if question.Younger > 0 {
 		lines = append(lines, fmt.Sprintf("%d dead letter(s) are younger than FORWARD_TIMEOUT, so their requests may still be running. "+
-			"The steps leave them out: list them again later.", question.Younger))
+			"The steps leave them out: list them again from %s on.", question.Younger, output.FormatMoment(question.AskAgainAt)))
 	}
 	if question.WithoutValue > 0 {
 		lines = append(lines, fmt.Sprintf("%d dead letter(s) have no value at %s that a query can ask for. The steps leave them out.",
@@ -93,21 +102,26 @@ func (c *deadLetterCall) stepsAfterList(question *deadletters.Question, scan dea
 		lines = append(lines, "These are message IDs. If the application does not save those, begin again. "+describePlaces(question.Places))
 	}
 
+	answerFile := "saved-" + time.Now().UTC().Format(timeInFileName) + ".txt" // not that of an earlier listing
+
 	return append(lines,
 		fmt.Sprintf("Ask the application's database which of these %s it has, once neither can still be working on the requests. "+
 			"Include drafts and deleted items.", output.Plural(len(question.Values), "value")),
 		"The query must prove this event's work: an order's row shows that it was created, but not that it was paid.",
-		"Save its result as "+answerFile+". The next step settles those, and prints how to retry the rest: "+c.doneCommand(question.Until))
+		"Let it select only that same value, and save its result as "+answerFile+".",
+		"The next step settles those, and prints how to retry the rest: "+c.doneCommand(question, answerFile))
 }
 
 // doneCommand returns the command that settles the dead letters in answerFile. In a container, that file is outside.
-func (c *deadLetterCall) doneCommand(until time.Time) string {
-	action, options := c.actionForFinishedWork(), c.stepOptions(until)
+func (c *deadLetterCall) doneCommand(question *deadletters.Question, answerFile string) string {
+	action := c.actionForFinishedWork()
+	options := append(c.stepOptions(question.Until), "--expect", question.Checksum)
 	if canWriteHere() {
 		return c.commandFor(action, append(options, "--ids", answerFile)...)
 	}
 
-	backup := c.commandFor("export", c.listedOptions(until)...) + " >backup.jsonl"
+	// It appends, because a second run of the command no longer finds what the first has removed.
+	backup := c.commandFor("export", c.listedOptions(question.Until)...) + " >>" + exportFile(question.Until, question.Checksum)
 	return backup + " && " + c.commandFor(action, append(options, "--ids", "-", "--no-backup", "--yes")...) + " <" + answerFile
 }
 
@@ -135,15 +149,22 @@ func (c *deadLetterCall) listsOfEachEvent(several deadletters.SeveralEventsError
 
 // stepAfterDone returns the notes that lead from settling the list of --ids to the retry of the rest.
 func (c *deadLetterCall) stepAfterDone() (notes []string) {
-	if c.list.ids == "" || c.selector.Until.IsZero() { // no listing has led here, so the query may not cover the rest
+	if c.expect == "" || c.selector.Until.IsZero() { // no listing has led here, so the query may not cover the rest
 		return nil
 	}
 
-	if c.scan.List.MatchesNone() {
-		notes = append(notes, "Warning: "+emptyAnswerWarning+".")
+	list := c.scan.List
+	if c.expect != list.Checksum {
+		return []string{"The dead letters have changed since the listing, so the query may not cover the rest. " + c.beginAgain()}
 	}
 
-	options := append(c.stepOptions(c.selector.Until), "--except", c.list.ids)
+	expect := list.RestChecksum
+	if list.MatchesNone() {
+		expect = list.Checksum // with which the retry asks
+		notes = append(notes, "Warning: "+noMatchWarning+".")
+	}
+
+	options := append(c.stepOptions(c.selector.Until), "--expect", expect, "--except", c.list.ids)
 	if c.list.column != "" {
 		options = append(options, "--column", c.list.column)
 	}
@@ -153,6 +174,12 @@ func (c *deadLetterCall) stepAfterDone() (notes []string) {
 		purpose += ", with the same input"
 	}
 	return append(notes, purpose+": "+c.commandFor("retry", options...))
+}
+
+// beginAgain leads back to the first step.
+func (c *deadLetterCall) beginAgain() string {
+	options := append(c.unknownOutcomesWithout("until"), "--by", c.selector.By.String(), "--values")
+	return "Begin again, with a new query: " + c.commandFor("list", options...)
 }
 
 // listedOptions returns the options that select the listed unknown outcomes at any later time.

@@ -90,8 +90,13 @@ func (c *deadLetterCall) printListReport(report *deadletters.ListReport) {
 		c.printNote(fmt.Sprintf("  %s  (%s)", dead.Member, dead.Doubt))
 	}
 
+	if !c.selector.Except { // otherwise done has removed those that match
+		c.printUnmatched(report)
+	}
+}
+
+func (c *deadLetterCall) printUnmatched(report *deadletters.ListReport) {
 	switch {
-	case c.selector.Except: // done has removed those that match
 	case report.Values == 0:
 		c.printNote("The list is empty.")
 	case report.Unmatched > 0:

@@ -63,7 +63,7 @@ func (q *Queue) writeBackup(ctx context.Context, names letter.Names, to Backup, 
 func (q *Queue) Delete(ctx context.Context, plan Redrive, onProgress ProgressFunc) (Result, error) {
 	deleting := q.ForDeletion()
 
-	selected, scan, err := deleting.Select(ctx, plan.Selector, onProgress)
+	selected, scan, err := deleting.SelectDiscard(ctx, plan.Selector, onProgress)
 	if err == nil && scan.Held { // the other reader may hold another event with one of the IDs
 		err = refusef(reader.HeldNotice)
 	}

@@ -2,7 +2,9 @@ package deadletters
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
+	"maps"
 	"slices"
 
 	"rabbitonce/dedup"
@@ -21,6 +23,11 @@ type ListReport struct {
 
 	// LeftOut names the dead letters that an action leaves out because of their values. Scan.LeftOut counts and explains them.
 	LeftOut []LeftOutMember `json:"left_out,omitempty"`
+
+	// Checksum equals Question.Checksum as long as the dead letters have the values that were asked for.
+	Checksum string `json:"-"`
+	// RestChecksum stands for the list and the values that it lacks. Removing the listed dead letters does not change it.
+	RestChecksum string `json:"-"`
 }
 
 // LeftOutMember is a dead letter that an action leaves out.
@@ -83,12 +90,19 @@ type listSieve struct {
 
 	seen    Selection
 	matched map[string]bool
-	events  eventCounter // of the dead letters for which the list is an answer
+	values  map[string]bool // of the dead letters, if they letter.CanBeListed
+	events  eventCounter    // of the dead letters for which the list is an answer
 	leftOut []LeftOutMember
 }
 
 func newListSieve(selector letter.Selector) *listSieve {
-	return &listSieve{list: selector.List, except: selector.Except, matched: map[string]bool{}, events: eventCounter{}}
+	return &listSieve{
+		list:    selector.List,
+		except:  selector.Except,
+		matched: map[string]bool{},
+		values:  map[string]bool{},
+		events:  eventCounter{},
+	}
 }
 
 // selects reports whether the list selects a dead letter with this value.
@@ -107,6 +121,10 @@ func (s *listSieve) selects(dead republish.DeadLetter, value string) bool {
 	isCopy := !s.seen.add(dead)
 	if isCopy {
 		return isSelected
+	}
+
+	if letter.CanBeListed(value) {
+		s.values[value] = true
 	}
 
 	wasAskedFor := value != "" && letter.HasReason(dead, dedup.ReasonUnknownOutcome)
@@ -137,10 +155,21 @@ func (s *listSieve) report() *ListReport {
 	all := s.list.All()
 	report := &ListReport{Values: len(all), Unmatched: len(all) - len(s.matched)}
 
+	values := slices.Sorted(maps.Keys(s.values))
+	report.Checksum = checksum(values)
+	rest := slices.DeleteFunc(values, func(value string) bool { return s.doubtOfRest(value) != letter.NoDoubt })
+	report.RestChecksum = checksum(rest, all)
+
 	for _, value := range all {
 		if !s.matched[value] && len(report.Examples) < maxUnmatchedExamples {
 			report.Examples = append(report.Examples, republish.Shorten(value))
 		}
 	}
 	return report
+}
+
+// checksum returns 8 hexadecimal digits that stand for these lists.
+func checksum(lists ...[]string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", lists))
+	return fmt.Sprintf("%x", sum[:4])
 }

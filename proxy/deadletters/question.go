@@ -2,6 +2,8 @@ package deadletters
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"rabbitonce/dedup"
@@ -16,6 +18,12 @@ import (
 type Question struct {
 	Until   time.Time `json:"until"`   // FORWARD_TIMEOUT before the listing, or an earlier Selector.Until
 	Younger int       `json:"younger"` // selected dead letters from Until on; the other fields leave them out
+
+	AskAgainAt time.Time `json:"-"` // from when a Question covers the younger ones too
+
+	// Checksum stands for the values of the unknown outcomes, or of all Members if the selector has reasons. An import can add
+	// dead letters from before Until, which only a comparison with ListReport.Checksum shows.
+	Checksum string `json:"-"`
 
 	Values       []string `json:"-"`             // at Selector.By, without repeats; each letter.CanBeListed
 	Members      []Member `json:"-"`             // the dead letters, also those without a value
@@ -39,14 +47,16 @@ func (q *Queue) Ask(ctx context.Context, selector letter.Selector, onProgress Pr
 
 // questionCollector makes a Question from the dead letters of one pass.
 type questionCollector struct {
-	queue  *Queue
-	by     letter.Place
-	result Question
+	queue      *Queue
+	by         letter.Place
+	hasReasons bool
+	result     Question
 
-	covered Selection
-	younger Selection
-	values  map[string]bool
-	events  eventCounter
+	covered  Selection
+	younger  Selection
+	values   map[string]bool
+	toSettle map[string]bool // the values for Question.Checksum
+	events   eventCounter
 }
 
 func (q *Queue) newQuestionCollector(selector letter.Selector) *questionCollector {
@@ -56,11 +66,13 @@ func (q *Queue) newQuestionCollector(selector letter.Selector) *questionCollecto
 	}
 
 	return &questionCollector{
-		queue:  q,
-		by:     selector.By,
-		result: Question{Until: until.UTC()},
-		values: map[string]bool{},
-		events: eventCounter{},
+		queue:      q,
+		by:         selector.By,
+		hasReasons: len(selector.Reasons) > 0,
+		result:     Question{Until: until.UTC(), AskAgainAt: time.Now().Truncate(time.Second)},
+		toSettle:   map[string]bool{},
+		values:     map[string]bool{},
+		events:     eventCounter{},
 	}
 }
 
@@ -72,6 +84,7 @@ func (c *questionCollector) add(dead republish.DeadLetter) {
 	isCovered := letter.Selector{Until: c.result.Until}.Match(dead) == letter.Selected
 	if !isCovered {
 		c.younger.add(dead)
+		c.noteWhenCovered(dead)
 		return
 	}
 	if isCopy := !c.covered.add(dead); isCopy {
@@ -92,9 +105,19 @@ func (c *questionCollector) add(dead republish.DeadLetter) {
 	if isUnknown {
 		c.events.add(dead)
 	}
+	if isUnknown || c.hasReasons {
+		c.toSettle[value] = true
+	}
 	if !c.values[value] {
 		c.values[value] = true
 		c.result.Values = append(c.result.Values, value)
+	}
+}
+
+func (c *questionCollector) noteWhenCovered(dead republish.DeadLetter) {
+	until := dead.DeadAt.Truncate(time.Second).Add(time.Second)
+	if at := until.Add(c.queue.settings.Forward.Timeout); at.After(c.result.AskAgainAt) {
+		c.result.AskAgainAt = at
 	}
 }
 
@@ -107,6 +130,7 @@ func (c *questionCollector) question() *Question {
 		}
 	}
 
+	c.result.Checksum = checksum(slices.Sorted(maps.Keys(c.toSettle)))
 	c.result.Refusal = c.events.check(c.by)
 	return &c.result
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker/republish"
@@ -19,8 +20,8 @@ var ErrBreaksOrder error = output.RefusedError{Text: "nothing was retried: the q
 // Select returns the selected dead letters, whose names an action then takes. It adds the twins of unknown outcomes.
 //
 // For a retry, it leaves out an unknown outcome that shares its ID with another selected dead letter, unless it is selected
-// by name. With a list, it leaves out an unknown outcome that shares its value with a different event. It can return
-// ErrBreaksOrder, and with Selector.Except a SeveralEventsError.
+// by name. With a list, it leaves out an unknown outcome that shares its value with a different event, even with an
+// unknown outcome that is not selected. It can return ErrBreaksOrder, and with Selector.Except a SeveralEventsError.
 func (q *Queue) Select(ctx context.Context, selector letter.Selector, onProgress ProgressFunc) (Selection, Scan, error) {
 	return q.newSelecting(selector).run(ctx, onProgress)
 }
@@ -33,6 +34,14 @@ func (q *Queue) SelectDone(ctx context.Context, selector letter.Selector, onProg
 	return selecting.run(ctx, onProgress)
 }
 
+// SelectDiscard is Select for Discard. It adds only twins that are younger than a selected one, so that deleting the dead
+// letter of a resend keeps the original.
+func (q *Queue) SelectDiscard(ctx context.Context, selector letter.Selector, onProgress ProgressFunc) (Selection, Scan, error) {
+	selecting := q.newSelecting(selector)
+	selecting.forDiscard = true
+	return selecting.run(ctx, onProgress)
+}
+
 // selecting is one pass that makes a Selection.
 type selecting struct {
 	queue    *Queue
@@ -40,32 +49,39 @@ type selecting struct {
 	guard    *letter.Guard
 	sieve    *sieve
 
-	forDone bool
+	forDone    bool
+	forDiscard bool
+
 	accepts func(republish.DeadLetter) (bool, error) // if not nil, it can refuse a selected dead letter
 	refused []namesake                               // they stay in the selection until the end, because they may share a value
 
-	selected Selection
-	byValue  namesakes
-	allTwins []twin // of the whole queue
+	selected   Selection
+	byValue    namesakes
+	unselected namesakes // with a list: the unknown outcomes that do not meet the other conditions, by value
+	allTwins   []twin    // of the whole queue
 }
 
 // twin is a dead letter that can have twins.
-type twin struct{ key, name letter.Name }
+type twin struct {
+	key, name letter.Name
+	deadAt    time.Time
+}
 
 func (q *Queue) newSelecting(selector letter.Selector) *selecting {
 	s := &selecting{
-		queue:    q,
-		selector: selector,
-		guard:    cmp.Or(selector.Guard, &letter.Guard{}),
-		sieve:    q.newSieve(selector),
-		byValue:  namesakes{},
+		queue:      q,
+		selector:   selector,
+		guard:      cmp.Or(selector.Guard, &letter.Guard{}),
+		sieve:      q.newSieve(selector),
+		byValue:    namesakes{},
+		unselected: namesakes{},
 		selected: Selection{
 			Names:      letter.Names{},
 			MissingIDs: slices.Compact(slices.Sorted(slices.Values(selector.IDs))),
 			byID:       namesakes{},
 		},
 	}
-	s.sieve.onRead = s.noteTwin
+	s.sieve.onRead = s.note
 	return s
 }
 
@@ -149,16 +165,29 @@ func (s *selecting) add(dead republish.DeadLetter) error {
 	return err
 }
 
-func (s *selecting) noteTwin(dead republish.DeadLetter) {
+// note remembers what any dead letter of the queue can mean for the selected ones.
+func (s *selecting) note(dead republish.DeadLetter) {
 	if key, canHaveTwins := letter.TwinKey(dead); canHaveTwins {
-		s.allTwins = append(s.allTwins, twin{key: key, name: letter.NameOf(dead)})
+		s.allTwins = append(s.allTwins, twin{key: key, name: letter.NameOf(dead), deadAt: dead.DeadAt})
+	}
+
+	mayExplainValue := s.selector.List != nil && letter.HasReason(dead, dedup.ReasonUnknownOutcome)
+	if mayExplainValue && s.selector.Match(dead) != letter.Selected {
+		s.unselected.add(s.queue.valueOf(dead, s.selector.By), dead)
 	}
 }
 
 // addTwins adds the names of the selected dead letters' twins, whatever the selector says of those.
 func (s *selecting) addTwins() {
+	slices.SortStableFunc(s.allTwins, func(a, b twin) int { return a.deadAt.Compare(b.deadAt) })
+	reached := letter.Names{} // the keys of which a selected twin has been passed
+
 	for _, twin := range s.allTwins {
-		if s.selected.twinKeys[twin.key] {
+		if s.selected.Names[twin.name] {
+			reached[twin.key] = true
+		}
+
+		if s.selected.twinKeys[twin.key] && (reached[twin.key] || !s.forDiscard) {
 			s.selected.Names[twin.name] = true
 			delete(s.sieve.twinDoubts, twin.key)
 		} else if s.selected.leftOutKeys[twin.key] {
@@ -174,7 +203,7 @@ func (s *selecting) leaveOutSharedValues(all bool) {
 		refused[dead.name] = true
 	}
 
-	for value, shared := range s.byValue.ofDifferentEvents() {
+	for value, shared := range s.byValue.ofDifferentEvents(s.unselected) {
 		isInDoubt := all || shared.reason == dedup.ReasonUnknownOutcome.String()
 		if isInDoubt && !refused[shared.name] {
 			s.leaveOut(shared, value, letter.DoubtSharedValue)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"rabbitonce/dedup"
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/deadletters/letter"
 	"rabbitonce/proxy/output"
@@ -26,6 +27,7 @@ type namesake struct {
 	id      string
 	reason  string
 	size    int
+	kind    id.Event
 
 	digest string // see letter.Digest
 	event  string // see letter.EventKey
@@ -47,6 +49,7 @@ func namesakeOf(dead republish.DeadLetter) namesake {
 		id:      dead.ID,
 		reason:  dead.Reason,
 		size:    len(dead.Body),
+		kind:    letter.EventOf(dead),
 		digest:  letter.Digest(dead),
 		event:   letter.EventKey(dead),
 		deadID:  letter.Annotation(dead, "dead-id"),
@@ -57,7 +60,7 @@ func namesakeOf(dead republish.DeadLetter) namesake {
 func (l namesakes) unknownAmongOthers() (unknown []namesake) {
 	isOther := func(a, b namesake) bool { return !a.isSameEvent(b) || a.deadID != b.deadID }
 
-	for _, n := range l.mixed(isOther) {
+	for _, n := range l.where(func(_ string, all []namesake) bool { return anyDiffer(all, isOther) }) {
 		if n.reason == dedup.ReasonUnknownOutcome.String() {
 			unknown = append(unknown, n)
 		}
@@ -65,17 +68,27 @@ func (l namesakes) unknownAmongOthers() (unknown []namesake) {
 	return unknown
 }
 
-// ofDifferentEvents yields the dead letters that share their value with another event. Without an ID, each is an event.
-func (l namesakes) ofDifferentEvents() iter.Seq2[string, namesake] {
-	return l.mixed(func(a, b namesake) bool { return a.id == "" || a.id != b.id || !a.isSameEvent(b) })
+// ofDifferentEvents yields the dead letters that share their value with another event, which may also be one of the same
+// kind in unselected. Without an ID, each is an event.
+func (l namesakes) ofDifferentEvents(unselected namesakes) iter.Seq2[string, namesake] {
+	differ := func(a, b namesake) bool { return a.id == "" || a.id != b.id || !a.isSameEvent(b) }
+
+	return l.where(func(value string, all []namesake) bool {
+		isRival := func(n namesake) bool { return n.kind == all[0].kind && n.name != all[0].name && differ(all[0], n) }
+		return anyDiffer(all, differ) || slices.ContainsFunc(unselected[value], isRival)
+	})
 }
 
-// mixed yields all dead letters of each key under which some differ, in the order of the keys.
-func (l namesakes) mixed(differ func(a, b namesake) bool) iter.Seq2[string, namesake] {
+func anyDiffer(all []namesake, differ func(a, b namesake) bool) bool {
+	return slices.ContainsFunc(all[1:], func(n namesake) bool { return differ(all[0], n) })
+}
+
+// where yields all dead letters of each key that is wanted, in the order of the keys.
+func (l namesakes) where(wanted func(key string, all []namesake) bool) iter.Seq2[string, namesake] {
 	return func(yield func(string, namesake) bool) {
 		for _, key := range slices.Sorted(maps.Keys(l)) {
 			all := l[key]
-			if !slices.ContainsFunc(all[1:], func(n namesake) bool { return differ(all[0], n) }) {
+			if !wanted(key, all) {
 				continue
 			}
 

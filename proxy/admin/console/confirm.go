@@ -158,6 +158,9 @@ func (p *confirmPage) readSelection(
 		}
 		selector = guarded
 	}
+	if p.action == discardAction {
+		return p.queue.deadLetters.SelectDiscard(ctx, selector, onProgress)
+	}
 	if p.action != doneAction {
 		return p.queue.deadLetters.Select(ctx, selector, onProgress)
 	}

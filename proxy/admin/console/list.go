@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"strconv"
 	"strings"
@@ -139,7 +140,7 @@ func (p *listPage) findOtherTicks(ctx context.Context, onProgress deadletters.Pr
 	selector.Names = letter.Names(p.otherTicks)
 	found, scan, err := p.selection.queue.deadLetters.Select(ctx, selector, onProgress)
 	if !scan.Held {
-		p.otherTicks = ticks(found.Names)
+		maps.DeleteFunc(p.otherTicks, func(name letter.Name, _ bool) bool { return !found.Names[name] })
 	}
 	return err
 }

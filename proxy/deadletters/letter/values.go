@@ -22,6 +22,9 @@ const (
 	maxValueBytes = 512
 )
 
+// wrapWidth is where sqlite3 wraps a value in a table. Not every such table shows that by lines between its rows.
+const wrapWidth = 60
+
 // Values is a list of IDs, or of the values at a Place, as an application's database has answered. It never changes.
 type Values struct {
 	Warning string // how the list may have been misread, or ""
@@ -34,7 +37,7 @@ type Values struct {
 // ReadValues reads a list as package idlist does. column is the heading or the number of its column, or "" to find it.
 // The list may be empty. The errors are UsageErrors.
 func ReadValues(input io.Reader, column string, by Place) (*Values, error) {
-	list, err := openList(input, column)
+	list, err := openList(input, column, by)
 	if errors.Is(err, idlist.ErrEmpty) {
 		return &Values{}, nil
 	}
@@ -56,7 +59,7 @@ func ReadValues(input io.Reader, column string, by Place) (*Values, error) {
 
 const askForLess = "ask only for the values of the dead letters"
 
-func openList(input io.Reader, column string) (*idlist.List, error) {
+func openList(input io.Reader, column string, by Place) (*idlist.List, error) {
 	content, err := io.ReadAll(io.LimitReader(input, MaxListBytes+1))
 	if err != nil {
 		return nil, err
@@ -65,7 +68,11 @@ func openList(input io.Reader, column string) (*idlist.List, error) {
 		return nil, fmt.Errorf("the list is larger than %d MiB: %s", MaxListBytes>>20, askForLess)
 	}
 
-	return idlist.Open(io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content))), column)
+	file := io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content)))
+	if by.IsID() {
+		return idlist.Open(file, column)
+	}
+	return idlist.OpenValues(file, column, "the values of "+by.String())
 }
 
 func (v *Values) add(value string) error {
@@ -88,8 +95,12 @@ func (v *Values) All() []string { return v.all }
 // Has reports whether the whole value is in the list.
 func (v *Values) Has(value string) bool { return v.exact[value] }
 
-// HasSimilar reports whether the list has the value in a spelling that a database may regard as equal.
+// HasSimilar reports whether the list has the value in a spelling that a database may regard as equal, or wrapped.
 func (v *Values) HasSimilar(value string) bool {
+	if runes := []rune(value); len(runes) > wrapWidth && v.exact[strings.TrimSpace(string(runes[:wrapWidth]))] {
+		return true
+	}
+
 	plain := plainForm(value)
 	return v.exact[plain] || v.plain[plain]
 }

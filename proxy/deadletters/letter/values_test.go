@@ -80,3 +80,26 @@ func TestBlanksAroundCommasAreNoPartOfAnID(t *testing.T) {
 		must.Equal(t, text, want, s.IDs)
 	}
 }
+
+func TestOnlyTheFirstRowOfOtherValuesIsTakenForAHeading(t *testing.T) {
+	by, err := ParsePlace("json:/country")
+	must.Succeed(t, err)
+
+	for content, want := range map[string][]string{"de\nid\nfr\n": {"de", "id", "fr"}, "id\nde\n": {"de"}} {
+		values, err := ReadValues(strings.NewReader(content), "", by)
+		must.Succeed(t, err)
+		must.Equal(t, content, want, values.All())
+	}
+
+	for _, content := range []string{"id,country\n1,de\n", " id | country \n----+--------\n  1 | de\n"} {
+		_, err := ReadValues(strings.NewReader(content), "", by)
+		must.Contain(t, fmt.Sprint(err), "the one with the values of json:/country")
+	}
+}
+
+func TestAWrappedValueIsNotMissing(t *testing.T) {
+	start := strings.Repeat("a", 60)
+	values, err := ReadValues(strings.NewReader("number\n------\n"+start+"\nend\n"), "", Place{})
+	must.Succeed(t, err)
+	must.Equal(t, "similar", true, values.HasSimilar(start+"end"))
+}

@@ -22,7 +22,7 @@ var (
 )
 
 // findDrawnLayout looks for the line below the headings of a drawn table.
-func findDrawnLayout(sample, column string) (drawn layout, found bool, err error) {
+func findDrawnLayout(sample string, wanted target) (drawn layout, found bool, err error) {
 	lines := strings.SplitN(sample, "\n", maxHeadingRow+1)
 
 	for i, line := range lines[:min(len(lines), maxHeadingRow)] {
@@ -50,25 +50,25 @@ func findDrawnLayout(sample, column string) (drawn layout, found bool, err error
 		drawn = layout{drawn: true, framed: isFramed(headings), delimiter: '|', linesAbove: i + 1}
 		cells := drawn.drawnCells(headings)
 		drawn.width = len(cells)
-		drawn.column, err = findColumn(cells, column)
+		drawn.column, err = findColumn(cells, wanted)
 		return drawn, true, err
 	}
 	return layout{}, false, nil
 }
 
-// findColumn returns the index of the wanted heading or number. wanted may be "" for the only column, or a usual heading.
-func findColumn(headings []string, wanted string) (int, error) {
-	if number, err := strconv.Atoi(wanted); err == nil && number > 0 {
+// findColumn returns the index of the wanted heading or number, or else of the only column, or of a usual heading.
+func findColumn(headings []string, wanted target) (int, error) {
+	if number, err := strconv.Atoi(wanted.column); err == nil && number > 0 {
 		return number - 1, nil
 	}
-	if wanted == "" && len(headings) == 1 {
+	if wanted.column == "" && len(headings) == 1 {
 		return 0, nil
 	}
 
-	matches := func(heading string) bool { return isHeading(heading, wanted, false) }
+	matches := func(heading string) bool { return isHeading(heading, wanted.column, false) }
 	column := slices.IndexFunc(headings, matches)
 	if column < 0 || slices.ContainsFunc(headings[column+1:], matches) {
-		return 0, fmt.Errorf("the columns are %.200q: give --column the heading or number of the one with the IDs", headings)
+		return 0, fmt.Errorf("the columns are %.200q: %s", headings, chooseColumn(wanted.content))
 	}
 	return column, nil
 }
@@ -97,6 +97,8 @@ func drawnRows(text io.Reader, table layout) rowReader {
 	lines := bufio.NewScanner(text)
 	lines.Buffer(nil, maxRowSize)
 	number := 0
+	hasRows := false
+	closingRule := 0 // the number of a line that is drawn below a row
 
 	return func() (row, error) {
 		found := lines.Scan()
@@ -110,9 +112,18 @@ func drawnRows(text io.Reader, table layout) rowReader {
 			return row{}, lines.Err()
 		case !found:
 			return row{}, io.EOF
-		case number <= table.linesAbove, strings.TrimFunc(line, isPadding) == "", rule.MatchString(line), rowCount.MatchString(line):
+		case number <= table.linesAbove, strings.TrimFunc(line, isPadding) == "", rowCount.MatchString(line):
 			return row{line: number}, nil
+		case rule.MatchString(line):
+			if hasRows {
+				closingRule = number
+			}
+			return row{line: number}, nil
+		case closingRule > 0:
+			return row{}, fmt.Errorf("line %d: a line is drawn between the rows, so long values may be wrapped: "+
+				"print one value a line, or CSV, as sqlite3 does with .mode csv", closingRule)
 		}
+		hasRows = true
 
 		cells := table.drawnCells(line)
 		if len(cells) != table.width {

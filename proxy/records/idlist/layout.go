@@ -27,20 +27,32 @@ var (
 	wordSeparators = regexp.MustCompile(`[\s\p{Z}_-]`)
 )
 
+// target describes the column to read.
+type target struct {
+	column      string // its heading or number, or "" to find it
+	content     string // such as "the IDs"
+	headingRows int    // how many rows may have its heading
+}
+
+func chooseColumn(content string) string {
+	return "give --column the heading or number of the one with " + content
+}
+
 // layout says where a file has its IDs.
 type layout struct {
 	delimiter  rune
-	column     int  // from 0, or onlyCell
-	width      int  // the number of headings; 0 if there are none
-	linesAbove int  // titles and headings
-	unquoted   bool // a quote is text; only with tabs
-	drawn      bool // see drawn.go
-	framed     bool // with drawn: each row begins and ends with a bar
-	chosen     bool // see List.ChoseColumn
+	column     int    // from 0, or onlyCell
+	width      int    // the number of headings; 0 if there are none
+	linesAbove int    // titles and headings
+	unquoted   bool   // a quote is text; only with tabs
+	drawn      bool   // see drawn.go
+	framed     bool   // with drawn: each row begins and ends with a bar
+	chosen     bool   // see List.ChoseColumn
+	content    string // see target
 }
 
 // findLayout examines the beginning of a file.
-func findLayout(file *io.SectionReader, column string) (layout, error) {
+func findLayout(file *io.SectionReader, wanted target) (layout, error) {
 	beginning, err := io.ReadAll(io.LimitReader(decode(file), sampleSize))
 	if err != nil {
 		return layout{}, err
@@ -51,12 +63,12 @@ func findLayout(file *io.SectionReader, column string) (layout, error) {
 		return layout{}, errors.New("this is a workbook, or text in an unknown encoding: save it as CSV UTF-8")
 	}
 
-	if drawn, found, err := findDrawnLayout(sample, column); found || err != nil {
+	if drawn, found, err := findDrawnLayout(sample, wanted); found || err != nil {
 		return drawn, err
 	}
 
 	plain := layoutWithoutHeadings(sample)
-	if number, err := strconv.Atoi(column); err == nil && number > 0 {
+	if number, err := strconv.Atoi(wanted.column); err == nil && number > 0 {
 		plain.column = number - 1
 		if number > 1 && !strings.ContainsRune(sample, plain.delimiter) {
 			plain.delimiter = '|' // as psql and sqlite3 print columns that they do not align
@@ -65,14 +77,14 @@ func findLayout(file *io.SectionReader, column string) (layout, error) {
 	}
 
 	for _, delimiter := range string(plain.delimiter) + delimiters + "|" {
-		headed, found, err := findHeading(sample, delimiter, column)
+		headed, found, err := findHeading(sample, delimiter, wanted)
 		if found || err != nil {
 			return headed, err
 		}
 	}
 
-	if column != "" {
-		return noSuchHeading(sample, column)
+	if wanted.column != "" {
+		return noSuchHeading(sample, wanted.column)
 	}
 	return plain, nil
 }
@@ -112,10 +124,10 @@ func countLinesWith(text string, char rune) (count int) {
 	return count
 }
 
-// findHeading looks for the heading of the IDs' column. wanted is "" for one of the usual headings.
-func findHeading(sample string, delimiter rune, wanted string) (headed layout, found bool, err error) {
+// findHeading looks for the heading of the wanted column, or else for one of the usual headings.
+func findHeading(sample string, delimiter rune, wanted target) (headed layout, found bool, err error) {
 	nextRow := quotedRows(strings.NewReader(sample), delimiter)
-	for range maxHeadingRow {
+	for range wanted.headingRows {
 		row, readErr := nextRow()
 		if readErr != nil { // the sample has ended, or has another delimiter
 			break
@@ -123,14 +135,14 @@ func findHeading(sample string, delimiter rune, wanted string) (headed layout, f
 
 		cells, line := row.cells, row.line
 		isAlone := len(filled(cells)) == 1
-		matches := func(cell string) bool { return isHeading(cell, wanted, isAlone) }
+		matches := func(cell string) bool { return isHeading(cell, wanted.column, isAlone) }
 		column := slices.IndexFunc(cells, matches)
 		if column < 0 {
 			continue
 		}
 
 		if slices.ContainsFunc(cells[column+1:], matches) {
-			return layout{}, false, fmt.Errorf("line %d: several columns could hold the IDs: give --column the number of one", line)
+			return layout{}, false, fmt.Errorf("line %d: several columns could hold %s: give --column the number of one", line, wanted.content)
 		}
 		return layout{delimiter: delimiter, column: column, width: len(cells), linesAbove: line}, true, nil
 	}
@@ -167,8 +179,8 @@ func (l layout) pick(cells []string) (string, error) {
 
 	switch {
 	case l.column == onlyCell && len(values) > 1:
-		return "", fmt.Errorf("there are several columns: give --column the heading or number of the one with the IDs. "+
-			"If %q is part of an ID, put that ID into double quotes", l.delimiter)
+		return "", fmt.Errorf("there are several columns: %s. If %q is part of a value, put that value into double quotes",
+			chooseColumn(l.content), l.delimiter)
 	case l.column == onlyCell:
 		return values[0], nil
 	case overflows:

@@ -38,12 +38,27 @@ type List struct {
 
 // Open checks a whole file. column is the heading or the number of the IDs' column, or "" to find it.
 func Open(file *io.SectionReader, column string) (*List, error) {
-	layout, err := findLayout(file, column)
+	return open(file, target{column: column, content: "the IDs", headingRows: maxHeadingRow})
+}
+
+// OpenValues is Open for other values than message IDs, which errors call content. A value can look like a usual heading,
+// so only the first row can be one, unless column names it.
+func OpenValues(file *io.SectionReader, column, content string) (*List, error) {
+	wanted := target{column: column, content: content, headingRows: maxHeadingRow}
+	if column == "" {
+		wanted.headingRows = 1
+	}
+	return open(file, wanted)
+}
+
+func open(file *io.SectionReader, wanted target) (*List, error) {
+	layout, err := findLayout(file, wanted)
 	if err != nil {
 		return nil, err
 	}
 
-	layout.chosen = column == "" && layout.width > 1
+	layout.chosen = wanted.column == "" && layout.width > 1
+	layout.content = wanted.content
 	list, err := openAs(file, layout)
 
 	// A spreadsheet always quotes correctly. A database's client prints tabs, and does not quote at all.
@@ -61,7 +76,7 @@ func openAs(file *io.SectionReader, layout layout) (*List, error) {
 		return nil, err
 	}
 	if list.Count == 0 && list.WithoutID > 0 {
-		return nil, errors.New("the column has no IDs: give --column the heading or number of another")
+		return nil, fmt.Errorf("the column is empty: %s", chooseColumn(layout.content))
 	}
 	if list.Count == 0 {
 		return nil, ErrEmpty

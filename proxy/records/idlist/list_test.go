@@ -83,11 +83,12 @@ func TestDoubtfulListsAreRefused(t *testing.T) {
 		{"message_id\tnote\n\"1\"\t27\" black\n", "", "line 2: some cells are quoted"},
 		{"message_id\tnote\n1\t\"see\norder-7\n\"\n2\t27\"\n", "", "line 3: some cells are quoted"},
 		{" number \n--------\n(0 rows)\n", "", "no IDs"},
-		{"1,\n2,\n", "2", "the column has no IDs"},
+		{"1,\n2,\n", "2", "the column is empty"},
 		{" id | number \n----+--------\n  1 | K-1\n", "", `the columns are ["id" "number"]`},
 		{" id | number \n----+--------\n  1 | K|1\n", "number", "line 3: it has 3 cells"},
 		{"id  number\n--  ------\n1   K-1\n", "", "only blanks separate the columns"},
 		{"-[ RECORD 1 ]\nnumber | K-1\n", "", "printed as a record"},
+		{"┌────┐\n│ no │\n├────┤\n│ K- │\n│ 1  │\n├────┤\n│ K2 │\n└────┘\n", "", "line 6: a line is drawn between the rows"},
 		{"PK\x03\x04\x14\x00", "", "workbook"},
 	} {
 		_, err := read(c.content, c.column)

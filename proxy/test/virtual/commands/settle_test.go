@@ -112,8 +112,10 @@ func (s *shop) save(answer string) {
 func (s *shop) settle(listed world.Result) world.Result {
 	s.t.Helper()
 	line := s.suggestion(listed, "how to retry the rest:")
-	return s.answer("y", strings.Replace(line, "saved.txt", filepath.Join(s.folder, "saved.txt"), 1))
+	return s.answer("y", answerFile.ReplaceAllLiteralString(line, filepath.Join(s.folder, "saved.txt")))
 }
+
+var answerFile = regexp.MustCompile(`saved-\S+\.txt`)
 
 func (s *shop) wantRows(numbers ...string) {
 	s.t.Helper()
