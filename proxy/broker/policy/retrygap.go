@@ -58,7 +58,8 @@ func (v *Verdict) findRetryGap(cfg *config.Queue) *RetryGap {
 func (r *Reading) obstacleTo(wanted config.Binding, source queueRules, deadLetterQueue string) remedy.Text {
 	incoming := r.bindingsTo[source.Name]
 	target, _ := source.deadLetterTarget()
-	feedsSource := func(b binding) bool { return b.Source == wanted.Exchange || b.Source == target.Exchange }
+	reachable := r.exchangesBehind(wanted.Exchange, target.Exchange)
+	feedsSource := func(b binding) bool { return slices.Contains(reachable, b.Source) }
 	returns := func(key string) bool { return r.routeOf(source, key).returns }
 	whenBound := r.withBinding(wanted, deadLetterQueue).routeOf(source, source.Name)
 
@@ -73,6 +74,18 @@ func (r *Reading) obstacleTo(wanted config.Binding, source queueRules, deadLette
 		return "that queue would not keep them"
 	}
 	return ""
+}
+
+// exchangesBehind returns these exchanges, and all that their known bindings lead to, by any key.
+func (r *Reading) exchangesBehind(exchanges ...string) []string {
+	for i := 0; i < len(exchanges); i++ {
+		for _, b := range r.bindingsFrom[exchanges[i]] {
+			if b.DestinationType == "exchange" {
+				exchanges = appendUnique(exchanges, b.Destination)
+			}
+		}
+	}
+	return exchanges
 }
 
 // withBinding returns a copy of the reading in which a queue has one more binding.

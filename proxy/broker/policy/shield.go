@@ -36,10 +36,10 @@ func (f *dangerFinder) adviseShield(s setting) remedy.Text {
 	}
 
 	file := f.cfg.DeadLetterQueue + ".jsonl"
-	save := remedy.Command("dead-letters export", []string{f.cfg.Name}, "--output", file)
+	save := remedy.Command("dead-letters discard", []string{f.cfg.Name}, "--all", "--backup", file)
 	restore := remedy.Command("dead-letters import", []string{f.cfg.Name, file})
-	return advice + remedy.Sprintf(". Dead letters that are there already keep their expiry, so then save them with %s. "+
-		"When they have expired, bring them back with %s", save, restore)
+	return advice + remedy.Sprintf(". Dead letters that are there already keep their expiry, so then move them to a file with %s, "+
+		"and at once bring them back with %s", save, restore)
 }
 
 // shieldAgainst returns the shield for those of the source's own queues that a policy covers.

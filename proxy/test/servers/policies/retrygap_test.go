@@ -152,18 +152,18 @@ func TestEarlierDeadLettersOutliveTheirExpiry(t *testing.T) {
 	settings := r.asChecklistUser()
 
 	advice := r.awaitPrinted(settings, `rabbitmqctl set_policy .* rabbitonce-.*`)
-	steps := regexp.MustCompile(`^(.*\}')\. .* with (rabbitonce .*)\. When they have expired, .* with (rabbitonce .*)$`)
+	steps := regexp.MustCompile(`^(.*\}')\. .* with (rabbitonce .*), and at once .* with (rabbitonce .*)$`)
 	commands := steps.FindStringSubmatch(advice)
 	must.Equal(t, "the parts of "+advice, 4, len(commands))
 
 	folder := t.TempDir()
 	r.PublishDeadLetters("a", "b")
 	follow(r.Deployment, commands[1])
-	r.Paste(settings, "cd "+folder+" && "+commands[2], "")
+	r.Paste(settings, "cd "+folder+" && "+commands[2]+" --yes", "discarded: 2")
 	_, err := os.Stat(filepath.Join(folder, r.Dead+".jsonl"))
 	r.Must(err)
 
-	r.Drain(r.Dead) // as their expiry would
+	r.WaitDepth(r.Dead, 0)
 	r.Paste(settings, "cd "+folder+" && "+commands[3], "imported: 2")
 	r.WaitDepth(r.Dead, 2)
 }

@@ -154,6 +154,15 @@ func TestAGapThatStaysOpenIsANotice(t *testing.T) {
 		"the publishers' exchange": {
 			expiringInto("shop"), func(w *world.World) { w.Broker.Bind("shop", publishedKey, "failed") }, nil, "also leads to orders",
 		},
+		"the publishers' exchange, through another": {
+			expiringInto("events"),
+			func(w *world.World) {
+				bindVia(w, "events", "topic", "audit.#", "failed")
+				bindVia(w, "spread", "fanout", "", world.Queue)
+				w.Broker.BindExchange("events", "invoice.*", "spread")
+			},
+			nil, "also leads to orders",
+		},
 		"a dead-letter queue that returns messages": {
 			expiringInto("dlx"),
 			func(w *world.World) {
