@@ -13,7 +13,7 @@ import (
 // Catches: attempts counted in the process: a restart would reset them.
 func TestG5AttemptsSurviveARestart(t *testing.T) {
 	underBothPolicies(t, func(t *testing.T, policy fixture.Env) {
-		d := fixture.Deploy(t, shared, fixture.Always(testkit.Action{Status: http.StatusInternalServerError}))
+		d := fixture.Deploy(t, shared, fixture.Always(testkit.Action{Status: http.StatusNotFound}))
 		d.Defaults = policy
 		settings := fixture.Env{"RETRY_BACKOFF": "15s", "RETRY_HOLD": "5m", "RETRY_MAX_ATTEMPTS": "2"}
 		stopped := d.Start(settings)
@@ -23,7 +23,7 @@ func TestG5AttemptsSurviveARestart(t *testing.T) {
 		stopped.Terminate()
 		d.Start(settings)
 		letter := d.DeadLetter("a", "attempts-exhausted")
-		if letter.Headers["x-rabbitonce-attempts"] != int64(2) || letter.Headers["x-rabbitonce-status"] != int64(500) {
+		if letter.Headers["x-rabbitonce-attempts"] != int64(2) || letter.Headers["x-rabbitonce-status"] != int64(404) {
 			t.Errorf("headers of the dead letter: %v", letter.Headers)
 		}
 		d.Settled()

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/test/kit/must"
 	"rabbitonce/proxy/test/kit/world"
 )
@@ -89,18 +88,17 @@ func TestTheListOfDeadLettersNamesTheCauseWithoutTheAdvice(t *testing.T) {
 }
 
 func TestTheNoticesOf500sTeachTheHealthPathAndTheSetting(t *testing.T) {
-	for _, messages := range []int{1, 30} { // the notice of the dead letters, and that of the brake
-		world.RunCase(t, output.Plural(messages, "message"), withoutInbox, func(t *testing.T, w *world.World) {
-			w.Handle(world.Always(exception))
-			w.Start("first")
-			w.Publish(world.IDs("m", messages)...)
-			time.Sleep(2 * time.Minute)
+	world.Run(t, withoutInbox, func(t *testing.T, w *world.World) {
+		w.Handle(world.Always(exception))
+		r := w.Start("first")
+		w.Publish(world.IDs("m", 30)...)
+		time.Sleep(2 * time.Minute)
 
-			words := strings.Join(strings.Fields(w.Command("inspect", world.Queue).Stdout), " ")
-			must.Contain(t, words, "set FORWARD_HEALTH_PATH", "set FORWARD_STATUS_FAIL=500")
-			w.Want("the brake is on", strings.Contains(words, "the brake is on"), messages > 1)
-		})
-	}
+		for _, condition := range []string{"dead-letters", "brake"} {
+			must.Contain(t, shownNotice(r, condition).Remedy.String(), "set FORWARD_HEALTH_PATH", "set FORWARD_STATUS_FAIL=500")
+		}
+		must.Contain(t, shownNotice(r, "brake").Remedy.String(), "may have saved the work", "--release-brake")
+	})
 }
 
 func TestAHandlerThatRollsBackPaysNothingForAnOutageOrFailingMessages(t *testing.T) {

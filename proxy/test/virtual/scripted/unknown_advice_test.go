@@ -206,7 +206,7 @@ func TestADeadLetterWithoutAnAnswerNamesItsCause(t *testing.T) {
 		w.Start("first")
 		w.Publish("order")
 		w.Until(2 * time.Minute)
-		must.Contain(t, causes(w), "unexpected EOF")
+		must.Contain(t, causes(w), "the connection closed without a complete answer")
 
 		w.Command("dead-letters", "discard", world.Queue, "--all", "--yes") // beside it, the duplicate would count as a copy
 		w.Publish("order")
