@@ -47,10 +47,11 @@ func (s *Senders) isClearSince(since time.Time) bool {
 // awaitLostClaims returns how many deliveries may have been sent under claims that Redis has lost, once the replicas that have
 // survived have had reconnectTime.
 func (s *Senders) awaitLostClaims(ctx context.Context, since time.Time) (int, error) {
+	isBack := map[string]bool{}
 	for {
 		isFinal := time.Since(since) >= reconnectTime
 
-		held, err := s.countLostClaims(ctx)
+		held, err := s.countLostClaims(ctx, isBack)
 		if err != nil || held == 0 || isFinal {
 			return held, err
 		}
@@ -63,17 +64,25 @@ func (s *Senders) awaitLostClaims(ctx context.Context, since time.Time) (int, er
 	}
 }
 
-func (s *Senders) countLostClaims(ctx context.Context) (held int, err error) {
+// countLostClaims notes in isBack the replicas whose claims Redis has, and asks no more about those. Where Redis evicts scripts,
+// the canaries of living replicas may never be there all at once.
+func (s *Senders) countLostClaims(ctx context.Context, isBack map[string]bool) (held int, err error) {
 	others, err := s.change(ctx, sender{})
 	if err != nil {
 		return 0, err
 	}
 
 	for _, other := range others {
+		if isBack[other.name] {
+			continue
+		}
+
 		mayHaveLost, err := s.mayHaveLostClaims(ctx, other.name)
 		if err != nil {
 			return 0, err
 		}
+
+		isBack[other.name] = !mayHaveLost
 		if mayHaveLost {
 			held += other.held
 		}

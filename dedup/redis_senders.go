@@ -43,12 +43,16 @@ func (b *redisBackend) changeSenders(ctx context.Context, key string, add sender
 	return list, nil
 }
 
-// losesNoWrite reports whether Redis is a single server that says that it syncs each write before it answers.
-func (b *redisBackend) losesNoWrite(ctx context.Context) bool {
+// syncPolicy returns the appendfsync of a single server with an append-only file. It is "" for any other Redis, and if the user
+// may not ask.
+func (b *redisBackend) syncPolicy(ctx context.Context) string {
 	if b.failsOver {
-		return false
+		return ""
 	}
 
-	settings := b.single.ConfigGet(ctx, "append*").Val() // empty if the user may not ask
-	return settings["appendonly"] == "yes" && settings["appendfsync"] == "always"
+	settings := b.single.ConfigGet(ctx, "append*").Val()
+	if settings["appendonly"] != "yes" {
+		return ""
+	}
+	return settings["appendfsync"]
 }

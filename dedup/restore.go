@@ -78,7 +78,7 @@ type restoringBackend interface {
 	plantCanary(ctx context.Context, key, name string) error
 	hasCanary(ctx context.Context, key, name string) (bool, error)
 	changeSenders(ctx context.Context, key string, add sender, remove ...string) ([]sender, error)
-	losesNoWrite(ctx context.Context) bool
+	syncPolicy(ctx context.Context) string
 	countEvictions() int64
 	countDisconnects() int64
 }

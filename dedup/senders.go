@@ -42,6 +42,11 @@ type Senders struct {
 	leave     func() bool               // runs once
 	joinedAt  atomic.Pointer[time.Time] // nil until the replica is listed
 
+	isResting  atomic.Bool   // see Rest
+	hasClaimed atomic.Bool   // since Rest last found that it cannot work
+	waking     chan struct{} // held by Rest and Wake, and taken before turn
+	wokeAt     time.Time
+
 	turn      chan struct{} // held while the list is changed, so that nothing lists this replica after Leave
 	keptAt    time.Time     // when the line was last renewed
 	goneSince map[string]time.Time
@@ -56,7 +61,7 @@ type Senders struct {
 //
 // held is how many deliveries this process can have sent without acking them. onDoubt is called with the first doubt after a crash.
 func NewSenders(store *Store, prefix, consumer string, held int, onDoubt func(atMost int)) *Senders {
-	if store.restorer == nil {
+	if store == nil || store.restorer == nil {
 		return nil
 	}
 
@@ -65,6 +70,7 @@ func NewSenders(store *Store, prefix, consumer string, held int, onDoubt func(at
 		key:      id.SendersKey(prefix, consumer),
 		own:      sender{name: store.restorer.name, held: held},
 		onDoubt:  onDoubt,
+		waking:   make(chan struct{}, 1),
 		turn:     make(chan struct{}, 1),
 	}
 	s.leave = sync.OnceValue(s.unlist)
@@ -101,7 +107,8 @@ func (s *Senders) Keep(ctx context.Context, consuming bool) error {
 	return nil
 }
 
-// join lists this replica, and returns the others. At first it also plants the canary, without which it would pass for dead.
+// join lists this replica unless it rests, and returns the others. At first it also plants the canary, without which it would
+// pass for dead.
 func (s *Senders) join(ctx context.Context) ([]sender, error) {
 	r := s.restorer
 
@@ -118,6 +125,9 @@ func (s *Senders) join(ctx context.Context) ([]sender, error) {
 		s.joinedAt.Store(new(time.Now())) // before the write, whose reply may be lost
 	}
 
+	if s.isResting.Load() {
+		return s.change(ctx, sender{})
+	}
 	return s.change(ctx, s.own)
 }
 
@@ -175,7 +185,7 @@ func (s *Senders) mayHaveLostClaims(ctx context.Context, name string) (bool, err
 			return false, err
 		}
 		if !hasCanary {
-			return !r.backend.losesNoWrite(ctx), nil
+			return r.backend.syncPolicy(ctx) != "always", nil
 		}
 	}
 	return false, nil
@@ -209,6 +219,9 @@ func (s *Senders) unlist() bool {
 
 	// Until it has written its claims again, the replica's line stands for them.
 	mayHaveLost, err := s.mayHaveLostClaims(ctx, s.own.name)
+	if mayHaveLost && s.restorer.markAfter(ctx, time.Now()) == nil {
+		mayHaveLost, err = s.mayHaveLostClaims(ctx, s.own.name)
+	}
 	if err != nil || mayHaveLost {
 		return false
 	}

@@ -32,8 +32,12 @@ func TestRedeliveriesAreDoubtedOnlyIfAReplicaHasDiedWithRedis(t *testing.T) {
 		"the replica survives":  {syncsEverySecond, func(t *testing.T, s *redisServer, r sending) { stopAndStart(t, s); r.mark() }, 0},
 		"the replica has left":  {syncsEverySecond, func(t *testing.T, s *redisServer, r sending) { r.Leave(); stopAndStart(t, s) }, 0},
 		"it leaves before it has noticed the restart": {
-			syncsEverySecond, func(t *testing.T, s *redisServer, r sending) { stopAndStart(t, s); r.Leave() }, heldBySender,
+			syncsEverySecond, func(t *testing.T, s *redisServer, r sending) { stopAndStart(t, s); r.Leave() }, 0,
 		},
+		"it leaves after its canary was evicted": {
+			syncsEverySecond, func(t *testing.T, s *redisServer, r sending) { order(t, newClient(t, s), "SCRIPT FLUSH"); r.Leave() }, 0,
+		},
+		"it rests":               {syncsEverySecond, func(t *testing.T, s *redisServer, r sending) { r.rest(); stopAndStart(t, s) }, 0},
 		"Redis comes back empty": {nil, func(t *testing.T, s *redisServer, _ sending) { crashAndStart(t, s) }, 0},
 		"Redis syncs each write": {
 			syncsEachWrite, func(t *testing.T, s *redisServer, _ sending) { crashAndStart(t, s) }, 0,
@@ -59,7 +63,7 @@ func TestEveryOneOfManyDeadReplicasCounts(t *testing.T) {
 
 	stopAndStart(t, server)
 
-	held, err := startSending(t, asDocumentedUser(t, server.config(), server), "orders").countLostClaims(t.Context())
+	held, err := startSending(t, asDocumentedUser(t, server.config(), server), "orders").countLostClaims(t.Context(), map[string]bool{})
 	must(t, err)
 	wantEqual(t, "deliveries in doubt", replicas*heldBySender, held)
 }
@@ -87,6 +91,57 @@ func TestAReplicaThatIsSlowToReconnectRaisesNoDoubt(t *testing.T) {
 	slow.mark()
 
 	must(t, <-answered)
+}
+
+func TestReplicasWhoseCanariesAreEvictedInTurnRaiseNoDoubt(t *testing.T) {
+	t.Parallel()
+	server := newServer(t, syncsEverySecond...)
+	peers := []sending{startSending(t, server.config(), "orders"), startSending(t, server.config(), "orders")}
+	replica := startSending(t, server.config(), "orders")
+
+	isBack := map[string]bool{}
+	for i, peer := range peers {
+		order(t, newClient(t, server), "SCRIPT FLUSH")
+		peer.mark()
+
+		held, err := replica.countLostClaims(t.Context(), isBack)
+		must(t, err)
+		wantEqual(t, "deliveries in doubt", (len(peers)-1-i)*heldBySender, held)
+	}
+}
+
+// rest lets a replica rest that has made a claim.
+func (s sending) rest() {
+	must(s.t, s.Wake(s.t.Context()))
+	s.Rest()
+}
+
+func TestARestingReplicaSendsOnlyOnceRedisHasSavedItsLine(t *testing.T) {
+	t.Parallel()
+	server := newServer(t, syncsEverySecond...)
+	replica, other := startSending(t, server.config(), "orders"), startSending(t, server.config(), "orders")
+
+	replica.rest()
+	replica.keptAt = time.Time{}
+	must(t, replica.Keep(t.Context(), false))
+	wantEqual(t, "senders during the rest", 0, len(other.others()))
+
+	began := time.Now()
+	must(t, replica.Wake(t.Context()))
+	wantEqual(t, "has waited for the disk", true, time.Since(began) >= syncTime)
+
+	stopAndStart(t, server)
+	wantEqual(t, "doubted", 2*heldBySender, startSending(t, server.config(), "orders").redeliver(3*heldBySender))
+}
+
+func TestAReplicaStaysListedIfRedisMayLoseMinutes(t *testing.T) {
+	t.Parallel()
+	server := newServer(t)
+	replica := startSending(t, server.config(), "orders")
+
+	replica.rest()
+
+	wantEqual(t, "the senders", []string{replica.own.name}, startSending(t, server.config(), "orders").others())
 }
 
 func TestADeadReplicaIsUnlisted(t *testing.T) {

@@ -1,6 +1,7 @@
 /*
  * Redis and a replica die together: dedup/senders.go and dedup/doubt.go. A replica (0) sends one message. A successor (1) gets
  * its redelivery. Redis loses any number of its newest writes, but not the replica's listing, which is older than that.
+ * During a pause the replica rests: it leaves the list, and sends again only once its new listing is saved.
  *
  * The successor waits for a replica that has survived. That its patience can end first costs only needless doubt.
  */
@@ -8,19 +9,27 @@ mtype = { absent, claimed, done };
 
 mtype record = absent, saved_record = absent;
 bit listed, saved_listed; /* the replica is in the list of senders */
+bit is_listing_unsaved;
 bit canary;
 
-bit alive = 1, stopping, store_down;
+bit alive = 1, stopping, resting, waking, store_down;
 bit holds, sent, redelivered; /* the delivery */
 bit restarted;
+bit was_returned; /* the delivery had the flag when the replica listed itself again: doubting it is a known price */
 bit was_killed; /* the replica, or the store just after the replica has left the list */
 
-inline save() { saved_record = record; saved_listed = listed }
+inline save() { saved_record = record; saved_listed = listed; is_listing_unsaved = 0 }
 
 #ifdef REQUEUES
 #define MOVES false
 #else
 #define MOVES listed
+#endif
+
+#ifdef WAKES_AT_ONCE
+#define IS_SAVED true
+#else
+#define IS_SAVED (!is_listing_unsaved)
 #endif
 
 active proctype replica() {
@@ -31,11 +40,19 @@ active proctype replica() {
 #endif
 end:
   do
-  :: atomic { alive && !store_down && !stopping && holds && canary && record == absent && !sent ->
+  :: atomic { alive && !store_down && !stopping && !resting && holds && canary && record == absent && !sent ->
        printf("0: claims, and POSTs\n"); record = claimed; sent = 1 }
   :: atomic { alive && !store_down && sent && holds -> printf("0: records the success, and acks\n"); record = done; holds = 0 }
   :: atomic { alive && !store_down && !canary -> printf("0: writes its claim and listing again, and then its canary\n");
-       record = (sent && holds -> claimed : record); listed = !stopping; canary = 1 }
+       record = (sent && holds -> claimed : record); listed = (resting -> listed : !stopping); canary = 1 }
+  :: atomic { alive && !stopping && !resting && !store_down && canary -> printf("0: rests\n"); resting = 1; listed = 0;
+       if
+       :: holds && !sent -> printf("0: requeues the delivery\n"); holds = 0; redelivered = 1
+       :: true
+       fi }
+  :: atomic { alive && !stopping && resting && !store_down -> printf("0: lists itself again\n"); listed = 1; waking = 1;
+       is_listing_unsaved = 1; was_returned = redelivered }
+  :: atomic { alive && waking && !store_down && listed && IS_SAVED -> printf("0: ends its rest\n"); resting = 0; waking = 0 }
   :: atomic { alive && !stopping -> printf("0: begins to stop\n"); stopping = 1;
 #ifdef LEAVES_UNREPAIRED
        listed = listed && store_down;
@@ -66,7 +83,7 @@ end:
   atomic {
     redelivered && !store_down && record == absent && (!alive || canary) ->
     if
-    :: DOUBTS -> printf("1: doubts the redelivery\n"); HOLDS(no_needless_doubt, sent || restarted && was_killed)
+    :: DOUBTS -> printf("1: doubts the redelivery\n"); HOLDS(no_needless_doubt, sent || restarted && (was_killed || was_returned))
     :: else -> printf("1: POSTs\n"); HOLDS(no_repeat, !sent)
     fi
   }

@@ -35,8 +35,10 @@ func (q *Queue) Run(abortCtx, drainCtx context.Context) {
 	defer stopMember()
 
 	// In a reboot, the store is gone before the last answer.
-	context.AfterFunc(drainCtx, func() { q.member.Senders.Leave() })
-	defer q.member.Senders.Leave() // waits for that call
+	if senders := q.member.Senders; senders != nil {
+		context.AfterFunc(drainCtx, func() { senders.Leave() })
+		defer senders.Leave() // waits for that call
+	}
 
 	stopKeeper := q.source.Keeper.Start(abortCtx)
 	defer stopKeeper()

@@ -138,6 +138,9 @@ func (a *Attempt) claimRequest() dedup.ClaimRequest {
 // claimOnce sends one claim to the store, sets the attempt's Claim, and decides what follows. After an error, the store
 // may still have granted the claim.
 func (a *Attempt) claimOnce() (Decision, error) {
+	if err := a.wakeSender(); err != nil { // first, so that the claim does not age in the wait
+		return Decision{}, err
+	}
 	if err := a.sendClaim(a.claimRequest()); err != nil {
 		return Decision{}, err
 	}
@@ -148,6 +151,10 @@ func (a *Attempt) claimOnce() (Decision, error) {
 		return Decision{}, err
 	}
 	if err := a.applyTombstone(); err != nil {
+		return Decision{}, err
+	}
+
+	if err := a.wakeSender(); err != nil { // a rest may have begun before the claim was written
 		return Decision{}, err
 	}
 

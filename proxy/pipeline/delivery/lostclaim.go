@@ -42,6 +42,14 @@ func (a *Attempt) replaceLostClaim() error {
 	return err
 }
 
+// wakeSender waits until the store lists this replica as a sender, unless the attempt can send nothing any more.
+func (a *Attempt) wakeSender() error {
+	if a.DrainCtx.Err() != nil {
+		return nil
+	}
+	return a.deliverer.Senders.Wake(a.AbortCtx)
+}
+
 // wouldRaiseDoubt reports whether requeueing a delivery would make it pass for one that was sent. That is so if this replica
 // is stopping and cannot tell the store, which is then likely to restart.
 func (d *Deliverer) wouldRaiseDoubt(drainCtx context.Context, m *message.Message) bool {

@@ -81,6 +81,10 @@ func (h *heartbeat) exchange(ctx context.Context) error {
 		return err
 	}
 
+	if senders := h.member.Senders; senders != nil && (h.opts.Pause.IsPaused() || !h.opts.Service.IsOpen()) {
+		senders.Rest()
+	}
+
 	if !h.joined {
 		if err := h.join(ctx, found); err != nil {
 			return err

@@ -34,6 +34,7 @@ type Options struct {
 	StoreGate     *flow.Gate
 	StoreOptional bool // the queue continues while the store is down
 	Pause         *flow.Pause
+	Service       *flow.Gate
 	RetryNow      func() // ends the brake's pause and the waits of retries; must not block
 	WhilePaused   func() // called regularly during a pause of all replicas, and at its end; may be nil
 }
