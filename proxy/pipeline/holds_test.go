@@ -27,7 +27,7 @@ func TestEveryHoldHasANotice(t *testing.T) {
 	}
 	defer shared.Tables.Close()
 
-	queue, err := NewQueue(shared, cfg.Queues[0], NewMetrics(prometheus.NewRegistry(), "test"))
+	queue, err := NewQueue(shared, &cfg.Queues[0], NewMetrics(prometheus.NewRegistry(), "test"))
 	must.Succeed(t, err)
 
 	for _, hold := range queue.loop.Holds {

@@ -72,10 +72,10 @@ type Shared struct {
 }
 
 // NewQueue builds a queue with the features that its settings call for, and registers its metrics. It opens no
-// connection.
-func NewQueue(shared *Shared, cfg config.Queue, m *Metrics) (*Queue, error) {
+// connection. cfg must not change afterwards.
+func NewQueue(shared *Shared, cfg *config.Queue, m *Metrics) (*Queue, error) {
 	log := shared.Log.With("queue", cfg.Name)
-	w := &wiring{shared: shared, cfg: &cfg, log: log, warnings: warning.NewBoard(log), metrics: m}
+	w := &wiring{shared: shared, cfg: cfg, log: log, warnings: warning.NewBoard(log), metrics: m}
 
 	if err := w.build(); err != nil {
 		return nil, err

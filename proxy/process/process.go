@@ -200,7 +200,7 @@ func (p *Process) addSpareConnections(shared *pipeline.Shared) *spareConnections
 func (p *Process) addQueues(shared *pipeline.Shared, metrics *pipeline.Metrics) error {
 	for i := range p.Cfg.Queues {
 		settings := &p.Cfg.Queues[i]
-		queue, err := pipeline.NewQueue(shared, *settings, metrics)
+		queue, err := pipeline.NewQueue(shared, settings, metrics)
 		if err != nil {
 			return err
 		}
