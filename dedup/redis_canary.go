@@ -6,9 +6,10 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// A replica's canary is a script that does nothing, and holds the replica's name. Redis neither saves nor replicates its
-// script cache, so a restart or a failover kills the canary. Unlike the run_id of INFO, that needs no permission beyond those
-// of a claim, and any replica can see it. The key only leads a call to its server.
+// A replica's canary is a script that does nothing, and holds the replica's name. Redis does not save its script cache,
+// and since version 7 does not replicate it. So a restart or a failover kills the canary.
+// Unlike the run_id of INFO, that needs no permission beyond those of a claim, and any replica can see it.
+// The key only leads a call to its server.
 
 func canaryScript(name string) string { return "return 1 -- rabbitonce " + name }
 

@@ -5,8 +5,10 @@ package store
 import (
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
+	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/test/kit/fixture"
 	"rabbitonce/proxy/test/kit/testkit"
 )
@@ -37,6 +39,10 @@ func newHost(t *testing.T, broker *testkit.Broker, settings fixture.Env) *host {
 // start returns once n replicas work, and Redis has all their records.
 func (h *host) start(n int) {
 	h.replicas = h.StartReplicas(n)
+	h.awaitSuccesses()
+}
+
+func (h *host) awaitSuccesses() {
 	h.Until("all successes are recorded", func() (bool, error) {
 		var done float64
 		for _, r := range h.replicas {
@@ -44,6 +50,24 @@ func (h *host) start(n int) {
 		}
 		return int(done) == len(h.Orders), nil
 	})
+}
+
+// awaitRest waits until the list of senders is empty.
+func (h *host) awaitRest() {
+	h.Until("the replica rests", func() (bool, error) {
+		reply, err := h.redis.Ask("EXISTS " + id.SendersKey(h.Queue, h.Queue))
+		return strings.Contains(reply, "0"), err
+	})
+}
+
+// stopOnceUnlisted stops Redis and then the replica, once that has left the list of senders. Only Redis starts again.
+func (h *host) stopOnceUnlisted(r *fixture.Replica) {
+	h.awaitRest()
+
+	h.Must(h.redis.Stop(h.Ctx))
+	h.Must(r.Term())
+	r.Exits(0)
+	h.Must(h.redis.Start(h.Ctx))
 }
 
 // Catches: the requests in flight are sent again as new, because their claims have died with Redis.
@@ -91,6 +115,31 @@ func TestAPowerCutRepeatsNothing(t *testing.T) {
 			t.Errorf("%d dead letters, although the replicas held at most %d messages", len(dead), most)
 		}
 	}
+}
+
+// Catches: a replica that sends after a pause without being listed again.
+func TestAPowerCutAfterAPauseRepeatsNothing(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, fixture.Shared.Broker, earlyTakeover)
+	h.start(1)
+	replica := h.replicas[0]
+
+	replica.PauseQueue()
+	h.awaitRest()
+	replica.ResumeQueue()
+	h.Answered(h.PublishOrders(1)...)
+	h.awaitSuccesses()
+
+	cutRedis, err := h.redis.PlanPowerCut()
+	h.Must(err)
+	inFlight := h.HoldRequests(1)
+	replica.MustKill()
+	h.Must(cutRedis())
+	h.Release()
+
+	h.Must(h.redis.Start(h.Ctx))
+	h.Start()
+	h.Audit(inFlight...)
 }
 
 // Catches: a survivor that takes the redeliveries of the dead replica for new, or gives up its own requests.
@@ -200,6 +249,22 @@ func TestRestartsAloneRaiseNoDoubt(t *testing.T) {
 			r.Exits(0)
 			h.Release()
 			h.Must(h.redis.Start(h.Ctx))
+			h.Start()
+			return inFlight
+		},
+		"Redis stops first, after a pause": func(h *host, r *fixture.Replica, _ []string) []string {
+			r.CallAdmin(http.MethodPost, "/queues/"+h.Queue+"/pause")
+			h.Release()
+			r.PauseQueue() // waits for the answers
+			h.stopOnceUnlisted(r)
+			h.Start()
+			return nil
+		},
+		"Redis stops first, after the service": func(h *host, r *fixture.Replica, inFlight []string) []string {
+			h.Service.Stop()
+			h.Release()
+			h.stopOnceUnlisted(r)
+			h.Must(h.Service.Start())
 			h.Start()
 			return inFlight
 		},
