@@ -22,6 +22,7 @@ paths:
         The RabbitMQ- headers carry the message's origin and its AMQP properties. They and the key are percent-encoded,
         and omitted if empty. A message header whose name has at most 48 letters, digits and hyphens arrives as
         RabbitMQ-Header-NAME. The statuses have these meanings by default; see docs/5-reference/http.md#your-answer-decides.
+        A request with a JSON body asks for JSON in Accept; see docs/5-reference/http.md#the-request.
         FORWARD_METHOD can replace POST with PUT, PATCH or DELETE. With FORWARD_DONE_TEXT, a success needs that text in
         the body of a 2xx, or in the Location of a redirect that FORWARD_STATUS_DONE lists; otherwise the outcome is unknown.
         With an inbox (retry or table) or long work, 409 is a deferral, and 302, 303, 408, 500, 501 and 505-599 are failures.

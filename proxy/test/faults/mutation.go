@@ -45,8 +45,8 @@ func mutations() []mutation {
 		{
 			name: "any 2xx accepted",
 			edits: []edit{{
-				"forward/statuses.go", "func unlistedOutcome(status int) Outcome {\n",
-				"func unlistedOutcome(status int) Outcome {\n\tif status/100 == 2 {\n\t\treturn Done\n\t}\n",
+				"forward/answer_meaning.go", "func (c *Config) OutcomeOf(status int) Outcome {\n",
+				"func (c *Config) OutcomeOf(status int) Outcome {\n\tif status/100 == 2 {\n\t\treturn Done\n\t}\n",
 			}},
 			kinds: []string{strangerFault},
 			rules: []check.Rule{check.Lost},

@@ -26,8 +26,8 @@ import (
 
 const jsonLines = "application/x-ndjson"
 
-// transportHeaders belong to HTTP itself. OpenAPI describes the last two by other means than a header's entry.
-var transportHeaders = []string{"Connection", "Content-Length", "Date", "User-Agent", "Authorization", "Content-Type"}
+// transportHeaders belong to HTTP itself. OpenAPI describes the last three by other means than a header's entry.
+var transportHeaders = []string{"Connection", "Content-Length", "Date", "User-Agent", "Authorization", "Content-Type", "Accept"}
 
 // roundTrip is a request with its response.
 type roundTrip struct {

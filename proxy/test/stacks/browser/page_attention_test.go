@@ -46,7 +46,8 @@ func TestPageCountsSharedDeadLettersThatAClientHolds(t *testing.T) {
 
 func TestPageWarnsWhenMostRequestsFail(t *testing.T) {
 	t.Parallel()
-	s := newPageTest(t, work, []string{"failing"}, map[string]string{"FORWARD_BRAKE_AFTER": "0", "RETRY_BACKOFF": "10m"})
+	settings := map[string]string{"FORWARD_BRAKE_AFTER": "0", "FORWARD_STATUS_FAIL": "500", "RETRY_BACKOFF": "10m"}
+	s := newPageTest(t, work, []string{"failing"}, settings)
 	for i := range 3 {
 		s.publish(t, "failing", order(fmt.Sprint(i), "work"))
 		for j := range 10 {

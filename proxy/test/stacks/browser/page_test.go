@@ -308,7 +308,7 @@ func TestPageOfManyQueues(t *testing.T) {
 // TestPageNamesTheCauseOfRetries has one failing message, too few for the brake.
 func TestPageNamesTheCauseOfRetries(t *testing.T) {
 	t.Parallel()
-	s := newPageTest(t, work, []string{"new payments"}, map[string]string{"RETRY_BACKOFF": "1h"})
+	s := newPageTest(t, work, []string{"new payments"}, map[string]string{"FORWARD_STATUS_FAIL": "500", "RETRY_BACKOFF": "1h"})
 	s.publish(t, "new payments", order("1", "fail"))
 	s.until(t, `"retrying": 1`)
 	page := s.browser.see(t, s.replica.HealthURL, "retrying", desk)
