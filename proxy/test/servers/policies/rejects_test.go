@@ -156,7 +156,7 @@ func TestATooLargeDeadLetterWaitsForItsBinding(t *testing.T) {
 	d.SetMaxMessageSize(fixture.MiB / 4)
 	d.Service.Behave(fixture.Always(testkit.Action{Status: http.StatusBadRequest}))
 	// This user may not write to the dead-letter queue, so the replica cannot make the binding itself.
-	r := d.Start(asLimitedUser(d, ".*"))
+	r := d.Start(d.WithPolicies(), asLimitedUser(d, ".*"))
 	r.WaitMetric(`rabbitonce_set_aside{queue="{queue}"}`, 1)
 	r.Terminate()
 

@@ -160,7 +160,9 @@ func pauseThroughTroubles(d *fixture.Deployment, settings fixture.Env, store tes
 	d.Service.Behave(fixture.Always(testkit.Action{}))
 	operate(d, settings, "resume QUEUE --all-replicas", 0, "no pause")
 	d.Answered(orders...)
-	d.Once(orders...)
+	for _, id := range orders {
+		d.Posts(id, 1) // it may be flagged, because the replicas have died together with Redis
+	}
 	d.NoDeadLetters()
 
 	// The store loses the resume, and the replicas write that back too.
