@@ -12,7 +12,9 @@ import (
 func TestNoPageIsGreenWhileRetriedMessagesStillWait(t *testing.T) {
 	const green = `<div class="top"><span class="mark ok"`
 
-	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy, "FORWARD_STATUS_FAIL=500", "RETRY_BACKOFF=10m"}}, func(t *testing.T, w *world.World) {
+	options := world.Options{Environ: []string{world.DefaultPolicy, "FORWARD_STATUS_FAIL=500", "RETRY_BACKOFF=10m"}}
+
+	world.Run(t, options, func(t *testing.T, w *world.World) {
 		ids := world.IDs("a", 8)
 		for _, id := range ids[:7] {
 			w.Script(id, world.Reply{Status: http.StatusInternalServerError}, world.Reply{})
