@@ -37,5 +37,10 @@ func clusterBench(t *testing.T) *bench {
 
 func sentinelBench(t *testing.T) *bench {
 	tr := sharedTrio.get(t)
-	return benchOn(t, tr.config(), tr.primary.client())
+	b := benchOn(t, tr.config(), tr.primary.client())
+
+	// The client closes connections to Sentinels while it looks for the primary. A claim that meets that is checked by a
+	// second call, whose time differs from the record's.
+	must(t, b.store.Ping(t.Context()))
+	return b
 }

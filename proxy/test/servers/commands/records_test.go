@@ -5,6 +5,7 @@ package commands
 import (
 	"encoding/json"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -127,9 +128,10 @@ func TestInspectWithoutAnID(t *testing.T) {
 		"failing": "fail (status 500)", "wrong": "dead letter: rejected (status 422)", "spoilt": "its key in the store holds what another program wrote",
 	}
 	must.Equal(t, "messages", want, got)
-	d.Must(r.WaitFor(d.Ctx, "/", func(_ int, page []byte) bool { return strings.Contains(string(page), "Dead letters are waiting") }))
+	d.Must(r.WaitFor(d.Ctx, "/", func(_ int, page []byte) bool { return strings.Contains(string(page), "1 dead letter is waiting") }))
 	for _, output := range r.PageAndInspect() {
-		must.Contain(t, output, "Dead letters are waiting", "1 in "+d.Queue+".dead", "rabbitonce console")
+		must.Contain(t, output, "1 in "+d.Queue+".dead", "rabbitonce console")
+		must.Equal(t, "the heading is shown", true, regexp.MustCompile(`Dead letters are waiting|1 dead letter is waiting`).MatchString(output))
 		must.Omit(t, output, "No message arrived", "secret body")
 	}
 	output = d.WantCheck(admin, 0, [][]string{{"warn", "dead letters " + d.Queue + ".dead", "are waiting", "rabbitonce console"}})
