@@ -38,6 +38,9 @@ type QueueCount struct {
 // QueueCounts holds the counts of queues by their names. It is nil if the broker could not be reached.
 type QueueCounts map[string]QueueCount
 
+// QueueCounter asks the broker about queues. See counting.Counter.Count.
+type QueueCounter func(ctx context.Context, queues []string) QueueCounts
+
 // Depths returns how many messages are ready in each queue, or nil if c is nil.
 func (c QueueCounts) Depths() map[string]int {
 	if c == nil {

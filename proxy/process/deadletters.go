@@ -14,11 +14,10 @@ import (
 )
 
 const (
-	deadLetterTick     = 10 * time.Second // how soon the start, or a first dead letter, leads to a reading
 	deadLetterInterval = time.Minute      // between readings of a dead-letter queue
 	deadLetterTimeout  = 30 * time.Second // of one reading
 
-	// scheduleSlack is how early a scheduled reading may be. It can only be made with a round of the backlog's counts.
+	// scheduleSlack is how early a scheduled reading may be. It can only be made in a round of the sampler.
 	scheduleSlack = 20 * time.Second
 
 	// The interval of a queue that is missing or refused doubles up to maxAbsentInterval, because the broker logs each
@@ -39,15 +38,12 @@ const (
 	onDemand                // an operator is looking
 )
 
-// queueCounter asks the broker about queues. See counting.Counter.Count.
-type queueCounter func(ctx context.Context, queues []string) broker.QueueCounts
-
 // deadLetterWatch knows how many dead letters wait in each dead-letter queue. It is safe for concurrent use.
 //
 // It does not notice a program that gets dead letters from a classic queue without consuming. Those that a client took
 // before the first count appear when they are returned.
 type deadLetterWatch struct {
-	countQueues queueCounter
+	countQueues broker.QueueCounter
 	isDown      func(ctx context.Context, queue string) bool // asks the management API
 	shouldShow  func(source string) bool                     // a source queue that counts nothing is out of reach
 
@@ -69,7 +65,7 @@ type watchedQueue struct {
 	lastFullCountAt time.Time
 }
 
-func newDeadLetterWatch(countQueues queueCounter) *deadLetterWatch {
+func newDeadLetterWatch(countQueues broker.QueueCounter) *deadLetterWatch {
 	return &deadLetterWatch{
 		countQueues: countQueues,
 		isDown:      func(context.Context, string) bool { return false },
@@ -79,7 +75,7 @@ func newDeadLetterWatch(countQueues queueCounter) *deadLetterWatch {
 }
 
 // add watches the dead-letter queue of a source queue. published returns how many dead letters this replica has published
-// for the source queue. Call add before run, and before the first scrape.
+// for the source queue. Call add before the first reading or scrape.
 func (w *deadLetterWatch) add(source, deadLetterQueue string, published func() uint64) {
 	queue := w.queues[deadLetterQueue]
 	if queue == nil {
@@ -106,39 +102,22 @@ func (w *deadLetterWatch) newGauge(source, deadLetterQueue string) prometheus.Ga
 	})
 }
 
-// run makes the readings that should not wait for the schedule, until ctx ends.
-func (w *deadLetterWatch) run(ctx context.Context) {
-	for wait.Sleep(ctx, deadLetterTick) == nil {
-		w.readDue(ctx, onFirstNeed)
-	}
-}
-
-// readDue reads the depth of each dead-letter queue that is due.
-func (w *deadLetterWatch) readDue(ctx context.Context, trigger readTrigger) {
+// read counts the other queues, and then each dead-letter queue that is due.
+func (w *deadLetterWatch) read(ctx context.Context, trigger readTrigger, others []string) broker.QueueCounts {
 	due := w.takeDue(trigger)
-	if len(due) == 0 {
-		return
+	names := slices.Concat(others, due)
+	if len(names) == 0 {
+		return nil
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, deadLetterTimeout)
 	defer cancel()
 
-	counts := w.countQueues(ctx, due)
+	counts := w.countQueues(ctx, names)
 	w.doubtEmptyQueues(ctx, due, counts)
 	w.addMarkedReaders(ctx, due, counts)
 	w.recordCounts(ctx, due, counts)
-}
-
-// readOnDemand returns the depths of the given queues for an operator. It refreshes the dead-letter queues on the same
-// connection.
-func (w *deadLetterWatch) readOnDemand(ctx context.Context, queues []string) map[string]int {
-	due := w.takeDue(onDemand)
-	counts := w.countQueues(ctx, slices.Concat(queues, due))
-	w.doubtEmptyQueues(ctx, due, counts)
-	w.addMarkedReaders(ctx, due, counts)
-	w.recordCounts(ctx, due, counts)
-
-	return counts.Depths()
+	return counts
 }
 
 // doubtEmptyQueues marks those of the named queues as down in counts that only seem to have become empty. A node

@@ -54,7 +54,7 @@ type Process struct {
 	cleaning    *cleaningWatch
 	counter     *counting.Counter
 	notices     *noticeWatch
-	depths      *depthCache
+	sampler     *sampler
 	deadLetters *deadLetterWatch
 	replies     *reply.Sender // nil if no queue has REPLY_TO
 	draining    atomic.Bool
@@ -127,8 +127,14 @@ func New(cfg *config.Config, log *slog.Logger) (*Process, error) {
 
 	p.preStop = &preStop{queues: p.Queues}
 	p.History = newHistory(p.Queues)
-	readDepths := shared.Symptoms.WithWaitQueues(p.deadLetters.readOnDemand)
-	p.depths = newDepthCache(readDepths, cfg.QueueNames)
+	p.sampler = &sampler{
+		count:       p.counter.Count,
+		queues:      cfg.QueueNames,
+		deadLetters: p.deadLetters,
+		symptoms:    shared.Symptoms,
+		backlogs:    shared.Backlogs,
+		requests:    make(chan chan struct{}),
+	}
 	p.components = p.listComponents(shared, publisher)
 	return p, nil
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
@@ -88,7 +89,7 @@ func (p *Process) reportQueue(s *status.Status, index int) {
 	queue := p.queueStatus(index)
 	queue.Rates = p.History.Recent(index).RatesByName()
 	if queue.Consumer.Why != broker.ErrQueueUnreachable.Why() { // a queue that is down counts 0
-		queue.Depth = p.depths.get(queue.Name)
+		queue.Depth = p.sampler.depth(queue.Name)
 	}
 	s.Queues = append(s.Queues, queue)
 
@@ -165,6 +166,25 @@ func (p *Process) Snapshots() (status.Status, []status.Snapshot) {
 	for i, queue := range current.Queues {
 		snapshots[i] = status.Snapshot{Status: current, Queue: queue, Vhost: vhost}
 		p.completeSnapshot(&snapshots[i], i)
+	}
+	return current, snapshots
+}
+
+// PageSnapshots is like Snapshots, but first asks the broker for the depths of the queues, and the store for their
+// replicas. Only the page and inspect call it, so polling /status costs those servers nothing.
+func (p *Process) PageSnapshots() (status.Status, []status.Snapshot) {
+	replicas := make([][]status.Replica, len(p.Queues))
+
+	var readings sync.WaitGroup
+	for i, queue := range p.Queues {
+		readings.Go(func() { replicas[i] = queue.Replicas() })
+	}
+	p.sampler.refresh()
+	readings.Wait()
+
+	current, snapshots := p.Snapshots()
+	for i := range snapshots {
+		snapshots[i].Replicas = replicas[i]
 	}
 	return current, snapshots
 }

@@ -16,12 +16,7 @@
 // of one cluster can differ in host and cluster name, so only that count shows a second broker. A change of DEDUP_ID_FROM
 // while all replicas are stopped goes unnoticed.
 //
-// Nothing here changes what happens to a message.
-//
-// Besides every 30 seconds, a replica counts once after its start, after a queue's first dead letter, and after its
-// first retry in five minutes. It counts for the status page and the command inspect too, and before each dead letter
-// if the dead-letter queue has a length limit. Counts that are less than three seconds apart share one connection,
-// which is replaced after 30 seconds.
+// Nothing here changes what happens to a message. The sampler of package process starts the rounds.
 //
 // # Limits
 //

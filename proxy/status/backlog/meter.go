@@ -4,7 +4,7 @@ import "time"
 
 const (
 	// recently covers two rounds, so that no other replica misses a movement between two of its own rounds.
-	recently = roundInterval * 3 / 2
+	recently = RoundInterval * 3 / 2
 	// longRequest is the age from which a request counts as work in progress. A shorter one is judged by its outcome.
 	longRequest = time.Minute
 	// repeatedTimeouts is the number of rounds with unknown outcomes, and without any answer, that is no longer an accident.

@@ -8,11 +8,10 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
-	"rabbitonce/proxy/wait"
 )
 
 const (
-	roundInterval = 30 * time.Second // the pause between two rounds
+	RoundInterval = 30 * time.Second // the pause between two rounds
 	roundTimeout  = 10 * time.Second // for the broker's part of a round, and again for the store's
 
 	// compareTimeout limits a comparison with the other replicas. On a slow store, the round leaves no time for it.
@@ -22,45 +21,31 @@ const (
 	seekersPerRound = 10
 )
 
-// CountQueues asks the broker about queues. See counting.Counter.Count.
-type CountQueues func(ctx context.Context, queues []string) broker.QueueCounts
-
 // Monitor keeps the watches of a process's queues up to date. The zero value is ready.
 type Monitor struct {
-	// Alongside are the other regular counts of the process. They start with each round, so that all share one
-	// connection. A round does not wait for them. Set them before Run.
-	Alongside []func(context.Context)
-
 	watches []*Watch
+	rounds  int // made so far
 }
 
-// Add adds a watch. Call it before Run.
+// Add adds a watch. Call it before any other method.
 func (m *Monitor) Add(w *Watch) { m.watches = append(m.watches, w) }
 
-// Run makes one round after another until ctx ends.
-func (m *Monitor) Run(ctx context.Context, countQueues CountQueues) {
-	var others sync.WaitGroup
-	defer others.Wait()
+// Round counts and judges each queue, and returns when the next round is due. Rounds must not overlap.
+func (m *Monitor) Round(ctx context.Context, countQueues broker.QueueCounter) (next time.Time) {
+	round := m.rounds
+	m.rounds++
 
-	others.Go(func() { m.compareIDs(ctx) })
+	counts := m.count(ctx, countQueues, round)
+	m.judge(ctx, round)
 
-	nextRound := time.Now().Add(roundInterval)
-	for round := 0; wait.Sleep(ctx, time.Until(nextRound)) == nil; round++ {
-		for _, count := range m.Alongside {
-			others.Go(func() { count(ctx) })
-		}
-
-		counts := m.count(ctx, countQueues, round)
-		m.judge(ctx, round)
-
-		// The comparison is part of the pause: a replica whose rounds are late misses the others' movements.
-		nextRound = time.Now().Add(roundInterval)
-		m.compare(ctx, round, counts)
-	}
+	// The comparison is part of the pause: a replica whose rounds are late misses the others' movements.
+	next = time.Now().Add(RoundInterval)
+	m.compare(ctx, round, counts)
+	return next
 }
 
-// compareIDs looks at the other replicas at the start, because a rollout can end before the first round.
-func (m *Monitor) compareIDs(ctx context.Context) {
+// CompareIDs looks at the other replicas. Call it at the start, because a rollout can end before the first round.
+func (m *Monitor) CompareIDs(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
 
@@ -73,7 +58,7 @@ func (m *Monitor) compareIDs(ctx context.Context) {
 
 // count counts the busy and the stopped queues. The session of an idle queue counts it anyway, so that is counted last,
 // and only for a comparison.
-func (m *Monitor) count(ctx context.Context, countQueues CountQueues, round int) broker.QueueCounts {
+func (m *Monitor) count(ctx context.Context, countQueues broker.QueueCounter, round int) broker.QueueCounts {
 	var uncounted, suspected, idle []*Watch
 	for _, w := range m.watches {
 		switch {

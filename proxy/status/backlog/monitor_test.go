@@ -17,9 +17,11 @@ func TestASlowComparisonDelaysNoRound(t *testing.T) {
 		var monitor Monitor
 		monitor.Add(newTestWatch(replicas, &Activity{}))
 
-		ctx, cancel := context.WithTimeout(t.Context(), rounds*roundInterval+time.Second)
-		defer cancel()
-		monitor.Run(ctx, func(context.Context, []string) broker.QueueCounts { return nil })
+		end := time.Now().Add(rounds * RoundInterval)
+		for time.Now().Before(end) {
+			next := monitor.Round(t.Context(), func(context.Context, []string) broker.QueueCounts { return nil })
+			time.Sleep(time.Until(next))
+		}
 
 		if replicas.shares != rounds {
 			t.Errorf("the work was shared %d times, want %d", replicas.shares, rounds)

@@ -6,7 +6,7 @@ import (
 )
 
 // otherBrokerAfter outlasts the row of a killed replica, and the heartbeats of a dead connection.
-const otherBrokerAfter = 3 * roundInterval
+const otherBrokerAfter = 3 * RoundInterval
 
 // Standbys says whether the broker's count of consumers includes those that stand by.
 type Standbys uint8

@@ -61,8 +61,8 @@ func TestMovementCountsWhileTheOtherReplicasCannotBeRead(t *testing.T) {
 
 				ready := 10
 				runFor := func(span time.Duration) {
-					for range span / roundInterval {
-						time.Sleep(roundInterval)
+					for range span / RoundInterval {
+						time.Sleep(RoundInterval)
 						watch.NoteCount(ready, 1)
 						watch.round(t.Context(), false)
 					}

@@ -6,7 +6,7 @@ const (
 	// strangerAfter outlasts a deploy, in which the broker's count and the list of replicas can disagree.
 	strangerAfter = 3 * time.Minute
 	// strangerGoneAfter outlasts the row of a killed replica, which explains a consumer too many until it falls silent.
-	strangerGoneAfter = 3 * roundInterval
+	strangerGoneAfter = 3 * RoundInterval
 )
 
 // strangers finds the lasting consumers that are no replicas.

@@ -122,7 +122,7 @@ func (w *Watch) needsCount() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	return time.Since(w.latest.at) >= roundInterval/2
+	return time.Since(w.latest.at) >= RoundInterval/2
 }
 
 func (w *Watch) takeCount() count {
@@ -141,7 +141,7 @@ func (w *Watch) round(ctx context.Context, seeksStandbys bool) {
 	latest := w.takeCount()
 
 	lacksLeader := latest.ready == 0 && latest.consumers == 0 && activity.Consumers > 0
-	isCounted := time.Since(latest.at) < roundInterval && !lacksLeader
+	isCounted := time.Since(latest.at) < RoundInterval && !lacksLeader
 
 	work := w.meter.measure(activity, isCounted && latest.ready == 0)
 	if err := w.opts.Replicas.ShareWork(ctx, work, activity.Subscribed); err != nil {

@@ -43,7 +43,7 @@ func (w *window) span() time.Duration {
 // slope returns the change per second from the oldest value to current. It is 0 until a round has passed.
 func (w *window) slope(current float64) float64 {
 	span := w.span()
-	if span < roundInterval {
+	if span < RoundInterval {
 		return 0
 	}
 	return (current - w.points[0].value) / span.Seconds()

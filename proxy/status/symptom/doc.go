@@ -11,7 +11,7 @@
 //   - the broker, whether they can still be in a queue (waitqueues.go).
 //
 // The replicas also share the oldest of them through memos, so that a restart hides little (shared.go). A killed replica
-// has not shared its last round, and messages without a claim are never shared. Both count again when they return.
+// has not shared its latest messages, and messages without a claim are never shared. Both count again when they return.
 //
 // A purged message stays late while the queue has a backlog, in which it could be. If new retries refill its wait queue,
 // it stays late until it would have returned. After that, only the process that has parked it still awaits it, and

@@ -6,17 +6,11 @@ import (
 	"sync"
 	"time"
 
-	"rabbitonce/proxy/wait"
+	"rabbitonce/proxy/broker"
 )
 
-const (
-	roundInterval = 10 * time.Second // the pause between two rounds
-	roundTimeout  = 10 * time.Second // for the store's part of a round, and again for the broker's
-)
-
-// ReadDepths asks the broker how many messages are ready in each queue, in this order. It omits a queue that it cannot
-// read.
-type ReadDepths func(ctx context.Context, queues []string) map[string]int
+// stepTimeout limits an exchange with the store, and also a count.
+const stepTimeout = 10 * time.Second
 
 // Monitor keeps the symptoms of a process's queues up to date. The zero value is ready.
 type Monitor struct {
@@ -26,22 +20,17 @@ type Monitor struct {
 // Add adds a queue. Call it before any other method.
 func (m *Monitor) Add(q *Queue) { m.queues = append(m.queues, q) }
 
-// Run makes one round after another until ctx ends.
-func (m *Monitor) Run(ctx context.Context, read ReadDepths) {
-	for wait.Sleep(ctx, roundInterval) == nil {
-		for _, q := range m.queues {
-			q.sample()
-		}
-
-		exchangeAll(ctx, m.queues)
-
-		countCtx, cancel := context.WithTimeout(ctx, roundTimeout)
-		m.count(countCtx, read, nil, staleAfter)
-		cancel()
+// Update samples each queue, asks the store about its messages, and counts the wait queues that have just come into use.
+func (m *Monitor) Update(ctx context.Context, countQueues broker.QueueCounter) {
+	for _, q := range m.queues {
+		q.sample()
 	}
+
+	exchangeAll(ctx, m.queues)
+	m.count(ctx, countQueues, nil, staleAfter)
 }
 
-// HandOver shares the messages that were parked since the last round. Call it at shutdown, while the store is open.
+// HandOver shares the messages that were parked since the last Update. Call it at shutdown, while the store is open.
 func (m *Monitor) HandOver(ctx context.Context) {
 	var withParked []*Queue
 	for _, q := range m.queues {
@@ -55,7 +44,7 @@ func (m *Monitor) HandOver(ctx context.Context) {
 
 // exchangeAll runs Queue.exchange for all queues at once, so that they share round trips to the store.
 func exchangeAll(ctx context.Context, queues []*Queue) {
-	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 
 	var running sync.WaitGroup
@@ -65,23 +54,13 @@ func exchangeAll(ctx context.Context, queues []*Queue) {
 	running.Wait()
 }
 
-// CountWaitQueues counts the wait queues in use. Call it regularly: Run counts only those that have just come into use.
-func (m *Monitor) CountWaitQueues(ctx context.Context, read ReadDepths) {
-	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
-	defer cancel()
-
-	m.count(ctx, read, nil, anyAge)
-}
-
-// WithWaitQueues returns a reader that also counts the wait queues in use, on the same connection.
-func (m *Monitor) WithWaitQueues(read ReadDepths) func(context.Context, []string) map[string]int {
-	return func(ctx context.Context, queues []string) map[string]int {
-		return m.count(ctx, read, queues, anyAge)
-	}
+// CountWaitQueues counts all wait queues in use, and the other queues in the same call. It returns their depths.
+func (m *Monitor) CountWaitQueues(ctx context.Context, countQueues broker.QueueCounter, others []string) map[string]int {
+	return m.count(ctx, countQueues, others, anyAge)
 }
 
 // count reads the depths of the wait queues whose latest count is at least minAge old, and those of the other queues.
-func (m *Monitor) count(ctx context.Context, read ReadDepths, others []string, minAge time.Duration) map[string]int {
+func (m *Monitor) count(ctx context.Context, countQueues broker.QueueCounter, others []string, minAge time.Duration) map[string]int {
 	var names []string
 	counted := map[*Queue][]time.Duration{}
 	for _, q := range m.queues {
@@ -100,8 +79,11 @@ func (m *Monitor) count(ctx context.Context, read ReadDepths, others []string, m
 		return nil
 	}
 
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+
 	began := time.Now()
-	depths := read(ctx, names)
+	depths := countQueues(ctx, names).Depths()
 	mayHang := func(name string) bool {
 		_, wasRead := depths[name]
 		return !wasRead && ctx.Err() != nil

@@ -23,7 +23,7 @@ const (
 // no message is dropped, and none counts as due.
 //
 // Replicas that write at the same time can overwrite each other's memos. Each still knows its own messages, and writes
-// them again in the next round.
+// them again at the next Update.
 func (q *Queue) exchange(ctx context.Context) {
 	memos, err := q.readMemos(ctx)
 	if err != nil {
