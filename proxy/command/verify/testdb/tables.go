@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 
+	"rabbitonce/dedup/database"
 	"rabbitonce/proxy/output"
 )
 
@@ -85,38 +86,26 @@ func (db *DB) Tables(ctx context.Context) ([]*Table, error) {
 	var tables []*Table
 	byName := map[string]*Table{}
 	for _, row := range rows {
-		quoted := db.conn.Table(row[0], row[1])
-		table := byName[quoted]
+		var listed Table
+		var c column
+		database.Scan(row, &listed.Schema, &listed.Name, &listed.InSearchPath, &listed.Constrained, &listed.Transactional,
+			&c.name, &c.number, &c.text, &c.primary, &c.key, &c.nullable, &listed.HidesRows, &c.date)
+
+		listed.quoted = db.conn.Table(listed.Schema, listed.Name)
+		table := byName[listed.quoted]
 		if table == nil {
-			table = &Table{
-				Schema:        row[0],
-				Name:          row[1],
-				InSearchPath:  isTrue(row[2]),
-				Constrained:   isTrue(row[3]),
-				Transactional: isTrue(row[4]),
-				HidesRows:     isTrue(row[11]),
-				number:        len(tables),
-				quoted:        quoted,
-			}
-			byName[quoted] = table
+			table = &listed
+			table.number = len(tables)
+			byName[table.quoted] = table
 			tables = append(tables, table)
 		}
 
-		table.columns = append(table.columns, column{
-			name:     row[5],
-			quoted:   db.conn.Dialect.Quote(row[5]),
-			number:   isTrue(row[6]),
-			text:     isTrue(row[7]),
-			date:     isTrue(row[12]),
-			primary:  isTrue(row[8]),
-			key:      isTrue(row[9]) || idName.MatchString(row[5]),
-			nullable: isTrue(row[10]),
-		})
+		c.quoted = db.conn.Dialect.Quote(c.name)
+		c.key = c.key || idName.MatchString(c.name)
+		table.columns = append(table.columns, c)
 	}
 	return tables, nil
 }
-
-func isTrue(cell string) bool { return cell == "t" || cell == "1" }
 
 // HasMoreRows reports whether a table has more rows than limit, without reading the rest.
 func (db *DB) HasMoreRows(ctx context.Context, table *Table, limit int) (bool, error) {
