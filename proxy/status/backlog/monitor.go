@@ -10,9 +10,11 @@ import (
 	"rabbitonce/proxy/broker"
 )
 
+// RoundInterval is the pause between two rounds.
+const RoundInterval = 30 * time.Second
+
 const (
-	RoundInterval = 30 * time.Second // the pause between two rounds
-	roundTimeout  = 10 * time.Second // for the broker's part of a round, and again for the store's
+	roundTimeout = 10 * time.Second // for the broker's part of a round, and again for the store's
 
 	// compareTimeout limits a comparison with the other replicas. On a slow store, the round leaves no time for it.
 	compareTimeout = 20 * time.Second
