@@ -13,9 +13,11 @@ import (
 
 const exampleURL = "postgres://user:password@host/database or mysql://user:password@host/database"
 
+// ErrScheme is wrapped by the error of a URL that names no supported database.
+var ErrScheme = errors.New("has an unsupported scheme: write " + exampleURL + " (also for MariaDB)")
+
 var (
 	errEmpty     = errors.New("is required: write " + exampleURL)
-	errScheme    = errors.New("has an unsupported scheme: write " + exampleURL + " (also for MariaDB)")
 	errMalformed = errors.New("is malformed: write " + exampleURL +
 		", and percent-encode @ / ? # % & in user and password")
 	errSeparator  = errors.New("has ? or ; between two parameters: write &")
@@ -176,17 +178,17 @@ func (p urlParts) mayHaveSplitPassword(params parameters) bool {
 	return strings.Contains(p.query, "@") && !loginInQuery
 }
 
-// dialectOf returns the dialect that a lower-case scheme names, or errScheme.
+// dialectOf returns the dialect that a lower-case scheme names, or ErrScheme.
 func dialectOf(scheme string) (Dialect, error) {
 	switch {
 	case transportSuffix.MatchString(scheme):
-		return "", errScheme
+		return "", ErrScheme
 	case postgresScheme.MatchString(scheme):
 		return PostgreSQL, nil
 	case mysqlScheme.MatchString(scheme):
 		return MySQL, nil
 	default:
-		return "", errScheme
+		return "", ErrScheme
 	}
 }
 

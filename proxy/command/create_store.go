@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/claimtable"
@@ -27,10 +26,10 @@ Exit code 0 if the table is ready; 1 if it is not; 2 if DEDUP_URL is invalid.`,
 // createStore creates the table of the SQL store. It needs only DEDUP_URL, and ignores the problems of other settings.
 func createStore(ctx context.Context, c *invocation) error {
 	cfg, problems := c.host.Parse(c.environ)
-	isUnrelated := func(problem string) bool { return !strings.Contains(problem, "DEDUP_URL") }
+	isUnrelated := func(problem config.Problem) bool { return problem.Setting != "DEDUP_URL" }
 	problems = slices.DeleteFunc(problems, isUnrelated)
 	if len(problems) > 0 {
-		return config.Error{Problems: problems}
+		return config.Error{Problems: config.Texts(problems)}
 	}
 
 	store, err := openStoreAs(cfg, dedup.StoreSQL)

@@ -28,7 +28,7 @@ func TestBatchRefusalsAndTheirRemedies(t *testing.T) {
 		"RETRY_MAX_ATTEMPTS=1":                       {"RETRY_MAX_ATTEMPTS: 1 cannot be combined", "RETRY_MAX_ATTEMPTS=2"},
 	} {
 		_, problems := config.Parse(withBatches(settings))
-		if len(problems) != 1 || !strings.Contains(problems[0], c.problem) || strings.Contains(problems[0], "hunter2") {
+		if len(problems) != 1 || !strings.Contains(problems[0].Text, c.problem) || strings.Contains(problems[0].Text, "hunter2") {
 			t.Errorf("%s: %q, want one problem with %q", settings, problems, c.problem)
 		}
 		configtest.Load(t, withBatches(settings+" "+c.remedy))

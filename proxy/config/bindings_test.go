@@ -1,6 +1,7 @@
 package config_test
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -33,13 +34,13 @@ func TestInvalidBindingsSayWhatToWrite(t *testing.T) {
 		"shop/" + strings.Repeat("k", 256): "at most 255 bytes",
 	} {
 		_, problems := config.Parse(configtest.Env("RABBITMQ_BIND=" + value))
-		must.Contain(t, strings.Join(problems, "\n"), "RABBITMQ_BIND: ", want)
+		must.Contain(t, fmt.Sprint(problems), "RABBITMQ_BIND: ", want)
 	}
 }
 
 func TestOneValueCannotBindSeveralQueues(t *testing.T) {
 	_, problems := config.Parse(configtest.Env("QUEUES=eu.orders,mails", "RABBITMQ_BIND=shop/#"))
-	must.Contain(t, strings.Join(problems, "\n"), "each would get every message", "QUEUE_EU_ORDERS_RABBITMQ_BIND=shop/#")
+	must.Contain(t, fmt.Sprint(problems), "each would get every message", "QUEUE_EU_ORDERS_RABBITMQ_BIND=shop/#")
 }
 
 // check prints bindings for the operator to paste.

@@ -124,7 +124,7 @@ func (c *Config) ReloadBroker() (cfg BrokerConfig, err error) {
 	env.decode(&cfg)
 	env.report(cfg.Validate()...)
 	if len(env.problems) > 0 {
-		return BrokerConfig{}, errors.New(strings.Join(env.problems, "; "))
+		return BrokerConfig{}, errors.New(strings.Join(Texts(env.problems), "; "))
 	}
 	return cfg, nil
 }

@@ -20,7 +20,7 @@ type environment struct {
 
 	logins map[loginKey]*forward.Login // of the queues so far
 
-	problems []string
+	problems []Problem
 	warnings []string
 	notes    []string
 }
@@ -116,8 +116,20 @@ func (e *environment) problem(name, format string, args ...any) {
 		return
 	}
 
-	text := name + ": " + fmt.Sprintf(format, args...) + e.emptyFileNote(name)
-	e.problems = appendOnce(e.problems, text)
+	e.addProblem(name, name+": "+fmt.Sprintf(format, args...))
+}
+
+func (e *environment) addProblem(name, text string) {
+	problem := Problem{
+		Setting: strings.TrimPrefix(settingOf(name), e.prefix),
+		IsUnset: !e.isSet(name) && !e.isSet(e.prefix+name),
+		Text:    text + e.emptyFileNote(name),
+	}
+
+	isKnown := slices.ContainsFunc(e.problems, func(known Problem) bool { return known.Text == problem.Text })
+	if !isKnown {
+		e.problems = append(e.problems, problem)
+	}
 }
 
 // warn records a warning about the named variable.
@@ -144,7 +156,7 @@ func (e *environment) report(problems ...error) {
 		if strings.HasSuffix(name, "_URL") {
 			text += e.overrideNote(name)
 		}
-		e.problems = appendOnce(e.problems, text+e.emptyFileNote(name))
+		e.addProblem(name, text)
 	}
 }
 

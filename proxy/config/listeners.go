@@ -29,7 +29,7 @@ func LoadAdmin(environ []string) (cfg AdminConfig, err error) {
 	env.decode(&cfg)
 	env.report(cfg.Validate()...)
 	if len(env.problems) > 0 {
-		return cfg, Error{Problems: env.problems}
+		return cfg, Error{Problems: Texts(env.problems)}
 	}
 	return cfg, nil
 }

@@ -7,24 +7,16 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config/management"
 )
 
-// Error lists every problem of a configuration. Each begins with its variable and contains no secret.
-type Error struct{ Problems []string }
-
-func (e Error) Error() string {
-	return fmt.Sprintf("configuration: %d problem(s)\n  %s", len(e.Problems), strings.Join(e.Problems, "\n  "))
-}
-
 // Load reads the configuration from environ, in the format of os.Environ. Its error is an [Error].
 func Load(environ []string, version string) (*Config, error) {
 	cfg, problems := Parse(environ)
 	if len(problems) > 0 {
-		return nil, Error{Problems: problems}
+		return nil, Error{Problems: Texts(problems)}
 	}
 
 	cfg.Version = version
@@ -43,7 +35,7 @@ func (c *Config) Reload() (*Config, error) {
 }
 
 // Parse is like Load, but always returns the settings that it could read, together with the list of problems.
-func Parse(environ []string) (*Config, []string) {
+func Parse(environ []string) (*Config, []Problem) {
 	env := newEnvironment(environ)
 	cfg := &Config{level: new(slog.LevelVar), demoted: new(DemotedHosts), management: management.NewSearch()}
 

@@ -2,6 +2,7 @@ package config_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -37,7 +38,7 @@ func TestOutboxRefusals(t *testing.T) {
 			environ = append(environ, setting)
 		}
 		_, problems := config.Parse(environ)
-		if len(problems) != 1 || !strings.Contains(problems[0], want) || strings.Contains(problems[0], "hunter2") {
+		if len(problems) != 1 || !strings.Contains(problems[0].Text, want) || strings.Contains(problems[0].Text, "hunter2") {
 			t.Errorf("%s: got %q, want only %q", settings, problems, want)
 		}
 	}
@@ -66,7 +67,7 @@ func TestAURLInPlaceOfATableIsNotShown(t *testing.T) {
 	for _, url := range []string{"postgres://a:hunter2@db/shop", "a:hunter2@tcp(db)/shop", "host=db password=hunter2"} {
 		environ := configtest.Env("PUBLISH_TABLE="+url, "FORWARD_TABLE="+url, "FORWARD_TABLE_URL=postgres://db/shop", "FORWARD_ON_UNKNOWN=table")
 		_, problems := config.Parse(environ)
-		shown := strings.Join(problems, "\n")
+		shown := fmt.Sprint(problems)
 		must.Contain(t, shown, "FORWARD_TABLE: ")
 		listing, err := json.Marshal(config.ListSettings(environ, true))
 		must.Succeed(t, err)

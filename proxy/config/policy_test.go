@@ -1,6 +1,7 @@
 package config_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -21,12 +22,12 @@ func TestOptionsThatTheDefaultPolicyWouldBreakNeedAChosenOne(t *testing.T) {
 	} {
 		refused, problems := config.Parse(envOf("QUEUES=orders,mails QUEUE_MAILS_" + option))
 		must.Equal(t, "a note names the refused default", false, strings.Contains(strings.Join(refused.Notes, "\n"), "the default"))
-		if len(problems) != 1 || !strings.HasPrefix(problems[0], "FORWARD_ON_UNKNOWN: is required for queue mails") {
+		if len(problems) != 1 || !strings.HasPrefix(problems[0].Text, "FORWARD_ON_UNKNOWN: is required for queue mails") {
 			t.Fatalf("%s: %q, want one problem that asks for the policy", option, problems)
 		}
 
 		for _, choice := range choices {
-			must.Contain(t, problems[0], "set "+choice)
+			must.Contain(t, problems[0].Text, "set "+choice)
 
 			cfg := configtest.Load(t, envOf("QUEUES=orders,mails QUEUE_MAILS_"+option+" QUEUE_MAILS_FORWARD_ON_UNKNOWN="+choice))
 			must.Equal(t, "the other queue's policy", forward.UnknownDeadLetter, cfg.Queues[0].Forward.OnUnknown)
@@ -38,7 +39,7 @@ func TestASearchNeedsAChosenPolicy(t *testing.T) {
 	const search = "FORWARD_LOOKUP_URL=http://localhost/?q={id} FORWARD_LOOKUP_TEXT=[{id}] FORWARD_HEALTH_PATH=/me"
 
 	_, problems := config.Parse(envOf(search))
-	must.Contain(t, strings.Join(problems, "\n"), "FORWARD_ON_UNKNOWN: is required for queue orders, which has FORWARD_LOOKUP_TEXT")
+	must.Contain(t, fmt.Sprint(problems), "FORWARD_ON_UNKNOWN: is required for queue orders, which has FORWARD_LOOKUP_TEXT")
 
 	for _, choice := range []string{"lookup", "deadletter"} {
 		configtest.Load(t, envOf(search+" FORWARD_ON_UNKNOWN="+choice))

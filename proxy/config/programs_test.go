@@ -18,7 +18,7 @@ func parseWithBody(settings ...string) (cfg *Config, problems string) {
 	required := []string{"QUEUES=orders", "RABBITMQ_URL=amqp://broker/", "REDIS_URL=redis://store/", "FORWARD_URL=http://shop/"}
 
 	cfg, list := Parse(slices.Concat(required, settings))
-	return cfg, strings.Join(list, "\n")
+	return cfg, strings.Join(Texts(list), "\n")
 }
 
 func TestAProgramWithLocalTimeNeedsAKnownZone(t *testing.T) {

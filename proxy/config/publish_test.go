@@ -1,6 +1,7 @@
 package config_test
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -32,7 +33,7 @@ func TestPublishRefusals(t *testing.T) {
 		"SIDECAR_ADDR=:8087":               "PUBLISH_TOKEN: is required",
 	} {
 		_, problems := config.Parse([]string{"RABBITMQ_URL=amqp://localhost/", "PUBLISH_TO=shop/#", setting})
-		if len(problems) != 1 || !strings.Contains(problems[0], want) {
+		if len(problems) != 1 || !strings.Contains(problems[0].Text, want) {
 			t.Errorf("%s: got %q, want only %q", setting, problems, want)
 		}
 	}
@@ -51,7 +52,7 @@ func TestAMisspeltPublishToIsReported(t *testing.T) {
 }
 
 func TestMissingQueuesMentionPublishing(t *testing.T) {
-	if _, problems := config.Parse([]string{"PUBLISHTO=shop/#"}); !strings.Contains(strings.Join(problems, "\n"), "to only publish, set PUBLISH_TO") {
+	if _, problems := config.Parse([]string{"PUBLISHTO=shop/#"}); !strings.Contains(fmt.Sprint(problems), "to only publish, set PUBLISH_TO") {
 		t.Errorf("problems: %q", problems)
 	}
 }

@@ -38,7 +38,7 @@ func TestReplyToRefusals(t *testing.T) {
 		"FORWARD_STATUS_DONE=204,409":          "set FORWARD_STATUS_DONE=201,204",
 	} {
 		_, problems := config.Parse(configtest.Env("REPLY_TO=amq.*", "FORWARD_ON_UNKNOWN=retry", setting))
-		if len(problems) != 1 || !strings.HasPrefix(problems[0], "REPLY_TO: ") || !strings.Contains(problems[0], want) {
+		if len(problems) != 1 || !strings.HasPrefix(problems[0].Text, "REPLY_TO: ") || !strings.Contains(problems[0].Text, want) {
 			t.Errorf("%s: %q, want one problem with %q", setting, problems, want)
 		}
 	}

@@ -45,7 +45,7 @@ func (c *Config) reloadStore() (cfg dedup.Config, err error) {
 	env.decode(&cfg)
 	env.report(cfg.Validate()...)
 	if len(env.problems) > 0 {
-		return dedup.Config{}, Error{Problems: env.problems}
+		return dedup.Config{}, Error{Problems: Texts(env.problems)}
 	}
 	return cfg, nil
 }

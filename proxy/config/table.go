@@ -2,8 +2,8 @@ package config
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"rabbitonce/dedup/database"
@@ -27,7 +27,7 @@ type Table struct {
 // Validate returns every problem. Each starts with the name of its variable and never quotes the URL.
 func (c Table) Validate() (problems []error) {
 	if _, err := c.Database().Locate(); err != nil {
-		if strings.Contains(err.Error(), "unsupported scheme") {
+		if errors.Is(err, database.ErrScheme) {
 			err = fmt.Errorf("%w. Other databases need FORWARD_ON_UNKNOWN=lookup", err)
 		}
 		problems = append(problems, err)

@@ -31,7 +31,7 @@ func TestMistakesInMethodTemplateAndDoneText(t *testing.T) {
 	} {
 		environ := configtest.Env(strings.Fields("FORWARD_ON_UNKNOWN=retry " + settings)...)
 		cfg, problems := config.Parse(environ)
-		if len(problems) != 1 || !strings.Contains(problems[0], want) {
+		if len(problems) != 1 || !strings.Contains(problems[0].Text, want) {
 			t.Errorf("%s: %q, want one problem with %q", settings, problems, want)
 		}
 

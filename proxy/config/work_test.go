@@ -28,7 +28,7 @@ func TestLongWorkRefusals(t *testing.T) {
 		"SIDECAR_URL=http://u:hunter2@sidecar":                "not a base URL",
 	} {
 		_, problems := config.Parse(configtest.Env(strings.Fields("FORWARD_WORK_MAX=1h FORWARD_ON_UNKNOWN=retry " + settings)...))
-		if len(problems) != 1 || !strings.Contains(problems[0], want) || strings.Contains(problems[0], "hunter2") {
+		if len(problems) != 1 || !strings.Contains(problems[0].Text, want) || strings.Contains(problems[0].Text, "hunter2") {
 			t.Errorf("%s: %q, want one problem with %q", settings, problems, want)
 		}
 	}

@@ -78,18 +78,18 @@ func Run(ctx context.Context, environ []string, version string, options Options)
 	ctx, cancel := withTimeout(ctx, options.Timeout)
 	defer cancel()
 
-	cfg, problems := options.Host.Parse(environ)
+	cfg, ofSettings := options.Host.Parse(environ)
 	cfg.Version = version
 	cfg.Warnings = slices.Concat(options.EnvFileWarnings, cfg.Warnings)
-	problems = slices.Concat(options.EnvFileMistakes, problems)
-	options.hasInvalidSetting = len(problems) > 0
+	problems := slices.Concat(options.EnvFileMistakes, blameEnvFile(ofSettings, options.EnvFileErr))
+	options.hasInvalidSetting = len(options.EnvFileMistakes) > 0 || len(ofSettings) > 0
 
 	process := adminclient.Process{Environ: environ, Dial: options.Host.Dial}
 	tables := table.NewPool()
 	defer tables.Close()
 
 	checks := []checkFunc{
-		func() []finding { return checkConfig(cfg, blameEnvFile(problems, options.EnvFileErr)) },
+		func() []finding { return checkConfig(cfg, problems) },
 		options.checkSample,
 		func() []finding { return checkBroker(ctx, cfg) },
 		func() []finding { return checkStore(ctx, cfg, options.Rate) },
@@ -115,7 +115,7 @@ func Run(ctx context.Context, environ []string, version string, options Options)
 
 	report := newReport(findings)
 	switch {
-	case len(problems) > 0:
+	case options.hasInvalidSetting:
 		return report, output.Usagef("check: the configuration is invalid")
 	case report.Worst == levelFail:
 		return report, errors.New("check: at least one check failed")
@@ -152,18 +152,17 @@ func inParallel(checks []checkFunc) []finding {
 
 const invalidConfig = "not checked: the configuration is invalid"
 
-// blameEnvFile replaces the problems about missing settings with readErr, because those settings are probably in the
-// file that could not be read. If readErr is nil, problems is returned unchanged.
-func blameEnvFile(problems []string, readErr error) []string {
+// blameEnvFile returns the texts of the problems. If readErr is not nil, it replaces those of unset settings, which are
+// probably in the file that could not be read.
+func blameEnvFile(problems []config.Problem, readErr error) []string {
 	if readErr == nil {
-		return problems
+		return config.Texts(problems)
 	}
 
 	remaining := []string{readErr.Error() + ": use sudo or --env-file"}
 	for _, problem := range problems {
-		isMissingSetting := strings.Contains(problem, "is required") || strings.Contains(problem, "is missing")
-		if !isMissingSetting {
-			remaining = append(remaining, problem)
+		if !problem.IsUnset {
+			remaining = append(remaining, problem.Text)
 		}
 	}
 	return remaining

@@ -15,7 +15,7 @@ func TestUnreadableFileReplacesMissingSettings(t *testing.T) {
 	if len(got) != 2 || !strings.Contains(got[0], "permission denied") || !strings.Contains(got[1], "SHUTDOWN_GRACE") {
 		t.Errorf("%q", got)
 	}
-	if got := blameEnvFile(problems, nil); !slices.Equal(got, problems) {
+	if got := blameEnvFile(problems, nil); !slices.Equal(got, config.Texts(problems)) {
 		t.Errorf("with a readable file: %q", got)
 	}
 }

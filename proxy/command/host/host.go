@@ -44,7 +44,7 @@ func (h Host) Load(environ []string, version string) (*config.Config, error) {
 }
 
 // Parse is [config.Parse] on this host.
-func (h Host) Parse(environ []string) (*config.Config, []string) {
+func (h Host) Parse(environ []string) (*config.Config, []config.Problem) {
 	cfg, problems := config.Parse(environ)
 	if h.Adjust != nil {
 		h.Adjust(cfg)

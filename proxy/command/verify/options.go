@@ -159,7 +159,7 @@ func (o Options) queueSettings(flag, url string) (config.Queue, error) {
 			"If the handler also has an inbox, unset FORWARD_LOOKUP_TEXT for this run")
 	case len(problems) > 0:
 		asFlags := strings.NewReplacer("FORWARD_URL", flag, "QUEUES", "--queue")
-		return queue, errors.New(asFlags.Replace(strings.Join(problems, "\n")))
+		return queue, errors.New(asFlags.Replace(strings.Join(config.Texts(problems), "\n")))
 	}
 	return queue, nil
 }
