@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strings"
 	"sync"
 	"time"
 )
@@ -89,7 +90,7 @@ func (c *HeartbeatConn) Read(p []byte) (int, error) {
 		c.grantGrace(&c.readDeadline, c.Conn.SetReadDeadline)
 		n, err = c.Conn.Read(p)
 		if n == 0 && c.timedOut(err) {
-			err = c.timeoutError("no heartbeat and nothing else from the broker")
+			err = c.timeoutError(sendsNothing)
 		}
 	}
 
@@ -127,7 +128,7 @@ func (c *HeartbeatConn) Write(p []byte) (int, error) {
 			c.extendDeadline(&c.writeDeadline, c.Conn.SetWriteDeadline)
 			inGrace = false
 		case inGrace:
-			return written, c.timeoutError("the broker took no data")
+			return written, c.timeoutError(takesNothing)
 		default: // the first timeout without progress
 			c.grantGrace(&c.writeDeadline, c.Conn.SetWriteDeadline)
 			inGrace = true
@@ -182,6 +183,18 @@ func (c *HeartbeatConn) timedOut(err error) bool {
 	defer c.mu.Unlock()
 
 	return c.watching
+}
+
+// The symptoms of a silent broker.
+const (
+	sendsNothing = "no heartbeat and nothing else from the broker"
+	takesNothing = "the broker took no data"
+)
+
+// IsSilence reports whether a HeartbeatConn has ended because the broker no longer sent or took data. The AMQP library
+// keeps only the text of the socket's error.
+func IsSilence(err error) bool {
+	return strings.Contains(err.Error(), sendsNothing) || strings.Contains(err.Error(), takesNothing)
 }
 
 func (c *HeartbeatConn) timeoutError(symptom string) error {

@@ -96,12 +96,23 @@ func TestWhatCameWhileTheProcessWasStoppedIsRead(t *testing.T) {
 	})
 }
 
+func TestSilenceIsKnownByTheTextOfItsError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := watchedPipe(t, false)
+		_, err := c.Read(make([]byte, 10))
+
+		must.Equal(t, "a timeout", true, IsSilence(fmt.Errorf("connection lost: %v", err)))
+		must.Equal(t, "a reset", false, IsSilence(errors.New("connection lost: connection reset by peer")))
+	})
+}
+
 func TestAStalledWriteIsNoticed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := watchedPipe(t, true)
 		began := time.Now()
 		_, err := c.Write([]byte("ack"))
 		must.Contain(t, fmt.Sprint(err), "took no data")
+		must.Equal(t, "silence", true, IsSilence(err))
 		if still := time.Since(began); still < Heartbeat || still > longestSilence {
 			t.Errorf("noticed after %v", still)
 		}

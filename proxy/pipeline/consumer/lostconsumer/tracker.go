@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"rabbitonce/proxy/broker/keepalive"
 	"rabbitonce/proxy/broker/policy"
 	"rabbitonce/proxy/broker/session"
+	"rabbitonce/proxy/broker/wire"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/pipeline/replicas"
@@ -63,7 +63,7 @@ func (t *Tracker) NoteEnd(ended *session.Session, deliveries uint64, err error) 
 
 	// A policy that is set later does not change the broker's running timer, so the timeout is read now.
 	keptFor := t.Guard.Verdict().DisconnectedTimeout()
-	if isSilence(err) {
+	if wire.IsSilence(err) {
 		keptFor += silenceLag
 	}
 
@@ -76,13 +76,6 @@ func (t *Tracker) NoteEnd(ended *session.Session, deliveries uint64, err error) 
 		keptFor:      keptFor,
 		hadNoOrder:   t.hasOneNode() && t.Guard.HasLivingCompany(),
 	}
-}
-
-// isSilence reports whether a connection has ended because its node no longer sent or took data. The AMQP library keeps
-// only the text of the socket's error, which is that of wire.HeartbeatConn.
-func isSilence(err error) bool {
-	text := err.Error()
-	return strings.Contains(text, "no heartbeat") || strings.Contains(text, "took no data")
 }
 
 // hasOneNode reports whether the queue is known to live on one node. That does not rule out a lost consumer, which may
