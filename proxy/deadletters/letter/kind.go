@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"rabbitonce/dedup"
-	"rabbitonce/forward"
 	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/status/cause"
 	"rabbitonce/proxy/status/failure"
@@ -49,7 +48,7 @@ func KindOf(dead republish.DeadLetter) Kind {
 	return Kind{
 		Reason:    republish.Shorten(dead.Reason),
 		Status:    Status(dead),
-		Cause:     shortenCause(withoutAdvice(masked)),
+		Cause:     shortenCause(failure.WithoutAdvice(masked)),
 		fullCause: masked,
 	}
 }
@@ -61,24 +60,8 @@ func (k Kind) Key() string {
 }
 
 // Cause returns the error that the service's response names, or else the error of the request, shortened for a list.
-func Cause(dead republish.DeadLetter) string { return shortenCause(withoutAdvice(fullCause(dead))) }
-
-// withoutAdvice leaves out the advice in the error of a conflict, a missing ID or a doubted answer, which a list would repeat.
-// The advice for a missing ID is the only long text that follows the places of DEDUP_ID_FROM.
-func withoutAdvice(text string) string {
-	const maxExplanation = 100
-
-	places, rest, _ := strings.Cut(text, "): ")
-	if strings.HasPrefix(places, "the message has no ID") && len(rest) > maxExplanation {
-		return places + ")"
-	}
-
-	for _, doubt := range []error{forward.ErrServerError, forward.ErrFormRedirect, forward.ErrLateError} {
-		if strings.HasPrefix(text, doubt.Error()+". ") {
-			return doubt.Error()
-		}
-	}
-	return strings.TrimSuffix(text, ". "+failure.ConflictAdvice)
+func Cause(dead republish.DeadLetter) string {
+	return shortenCause(failure.WithoutAdvice(fullCause(dead)))
 }
 
 // fullCause reduces the service's response, or else the error, to one line.

@@ -42,25 +42,25 @@ func (a *Attempt) deadLetterConflict(reason dedup.Reason) message.Next {
 		Reason:    reason,
 		Attempts:  other.Attempts,
 		FirstSeen: other.FirstClaimed,
-		Problem:   describeConflict(a.Message, other) + failure.ConflictAdvice,
+		Problem:   failure.WithAdvice(describeConflict(a.Message, other), failure.ConflictAdvice),
 	})
 }
 
 // describeConflict begins the error of a conflict's dead letter.
 func describeConflict(m *message.Message, other dedup.Record) string {
 	if other.Fingerprint != m.Fingerprint {
-		return "this message ID was already used with a different body. "
+		return "this message ID was already used with a different body"
 	}
 
 	// The dead-letter tools show the first key, so the text names any other key that has counted.
-	const otherKind = "this message ID was already used with the same body, but another routing key or type. "
+	const otherKind = "this message ID was already used with the same body, but another routing key or type"
 	exchange, key := republish.LastNamedRoute(m.Delivery)
 
 	switch {
 	case exchange != "" && key == "":
-		return otherKind + "Its key is empty, so the name of its exchange counts. "
+		return otherKind + ". Its key is empty, so the name of its exchange counts"
 	case key != "" && key != republish.FirstKey(m.Delivery):
-		return otherKind + "It came under another key than the first one in its headers, as a retry or with copied headers. "
+		return otherKind + ". It came under another key than the first one in its headers, as a retry or with copied headers"
 	default:
 		return otherKind
 	}

@@ -210,7 +210,7 @@ func (a *Attempt) deadLetterMissingID() message.Next {
 
 	return d.DeadLetters.Publish(a.DrainCtx, a.Message, message.DeadLetter{
 		Reason:  dedup.ReasonMissingID,
-		Problem: "the message has no ID where DEDUP_ID_FROM looks (" + sources.String() + "): " + explanation,
+		Problem: failure.MissingIDError(sources.String(), explanation),
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/output"
+	"rabbitonce/proxy/status/failure"
 )
 
 // The hints in this file are for errors that count as unknown, because they can follow saved work.
@@ -26,11 +27,11 @@ func (s Setup) ForDeadLetter(result forward.Result) string {
 
 	switch {
 	case errors.Is(result.Err, forward.ErrServerError):
-		return problem + ". " + s.ForServerError(result.Status) + ". " + releaseBrake
+		return failure.WithAdvice(problem, s.ForServerError(result.Status)+". "+releaseBrake)
 	case errors.Is(result.Err, forward.ErrFormRedirect):
-		return problem + ". " + s.forDoubtedRedirect(result)
+		return failure.WithAdvice(problem, s.forDoubtedRedirect(result))
 	case errors.Is(result.Err, forward.ErrLateError):
-		return problem + ". " + s.forDatabaseOutage()
+		return failure.WithAdvice(problem, s.forDatabaseOutage())
 	default:
 		return problem
 	}
