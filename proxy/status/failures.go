@@ -2,13 +2,13 @@ package status
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"rabbitonce/forward/proxyprobe"
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/output/remedy"
 	"rabbitonce/proxy/status/failure"
+	"rabbitonce/proxy/status/hint"
 	"rabbitonce/proxy/status/unknown"
 )
 
@@ -155,23 +155,20 @@ func setAsideMessages(s *Snapshot) *Notice {
 	}
 }
 
-// RefusalProblem begins the hint of the budget for refusals.
-const RefusalProblem = "the service defers the same messages again and again"
-
 // settingHint returns a notice if the service's responses suggest changing a setting.
 func settingHint(s *Snapshot) *Notice {
 	if s.Hint == "" {
 		return nil
 	}
 
-	advice, isAboutDeferrals := strings.CutPrefix(s.Hint, RefusalProblem+": ")
 	notice := &Notice{
 		What:      "the service has answered 409 several times in a row",
 		Meanwhile: "Processing continues.",
-		Remedy:    remedy.Prose(output.Sentence(advice)),
+		Remedy:    remedy.Prose(output.Sentence(s.Hint)),
 	}
-	if isAboutDeferrals {
-		notice.What = RefusalProblem
+	if s.HintIsForDeferrals {
+		notice.What = hint.DeferralProblem
+		notice.Remedy = remedy.Prose(output.Sentence(hint.DeferralRemedy))
 	}
 	if s.Symptoms.IsCaughtUp() { // the hint outlasts the messages that it was about
 		notice.Severity = SeverityInfo

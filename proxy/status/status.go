@@ -123,6 +123,7 @@ type Queue struct {
 	Brake              *Brake         `json:"brake,omitempty"`       // nil while the brake is off
 	Advice             *advice.Advice `json:"advice,omitempty"`      // which DEDUP_ID_FROM fits; only with DEDUP_MODE=observe
 	Hint               string         `json:"hint,omitempty"`        // a setting that the service's responses suggest
+	HintIsForDeferrals bool           `json:"-"`                     // and not for 409
 }
 
 // Dependency is the state of something a queue needs: store, service, consumer or publisher.

@@ -29,6 +29,9 @@ type Unlisted struct {
 	Remedy  string `json:"remedy,omitempty"`
 }
 
+// WaitingPrefix begins a Notice.What that goes on with the words of its error.
+const WaitingPrefix = "waiting: "
+
 const otherServerRemedy = "Look for a login page, a maintenance page or a fallback route. " +
 	"The queue resumes within seconds after it is gone. " +
 	"If this is your health path's own answer, correct that path or FORWARD_HEALTH_STATUS."
@@ -40,7 +43,7 @@ func otherServerAnswers(s *Snapshot) *Notice {
 		return nil
 	}
 	return &Notice{
-		What: "waiting: something other than your service answers",
+		What: WaitingPrefix + "something other than your service answers",
 		Meanwhile: "Messages wait in the queue. Those that got this answer have an unknown outcome, " +
 			"and follow FORWARD_ON_UNKNOWN.",
 		Remedy: otherServerRemedy,

@@ -110,7 +110,7 @@ func describeNotice(n status.Notice) string {
 		return n.What
 	}
 
-	problem := strings.TrimPrefix(n.What, "waiting: ")
+	problem := strings.TrimPrefix(n.What, status.WaitingPrefix)
 	detail := strings.TrimPrefix(n.Said, problem+": ")
 	return n.What + " (" + output.OneLine(detail) + ")"
 }

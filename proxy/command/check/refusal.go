@@ -15,7 +15,7 @@ const invalidOnPurpose = "change nothing if the sample is invalid on purpose"
 // allowForInvalidSample ends the remedy for an answer that may be the refusal which the user wants to see. A remedy that
 // proposes the setting for such refusals stays as it is.
 func allowForInvalidSample(verdict finding, result forward.Result, client *forward.Client, cfg *forward.Config) finding {
-	proposesSetting := strings.Contains(verdict.Remedy.String(), "set FORWARD_STATUS_REJECT=")
+	proposesSetting := strings.Contains(verdict.Remedy.String(), "FORWARD_STATUS_REJECT=")
 
 	switch {
 	case verdict.Level != levelFail, proposesSetting:

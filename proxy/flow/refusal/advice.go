@@ -11,9 +11,6 @@ const (
 	adviceLasts = 2 * advicePeriod
 )
 
-const remedy = "if it has a rate limit, set FORWARD_RATE just below that limit, divided by the number of replicas. " +
-	"If it is full, lower FORWARD_CONCURRENCY. If it defers only certain messages, change nothing"
-
 // advice notices a service that takes some messages, and refuses many others repeatedly.
 type advice struct {
 	periodEnds time.Time

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"rabbitonce/forward"
-	"rabbitonce/proxy/status"
 )
 
 const (
@@ -86,15 +85,12 @@ func (b *Budget) RecordAnswer(result forward.Result, earlierRefusals int) {
 	b.advice.noteRefusal()
 }
 
-// Hint returns advice while the service seems to be at a limit, otherwise "".
-func (b *Budget) Hint() string {
+// SeesLimit reports whether the service seems to be at a limit.
+func (b *Budget) SeesLimit() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	if !b.advice.applies() {
-		return ""
-	}
-	return status.RefusalProblem + ": " + remedy
+	return b.advice.applies()
 }
 
 // addLocked adds the tokens that time has brought, and then the given ones.

@@ -76,13 +76,13 @@ func TestAScheduleIsNoRefusal(t *testing.T) {
 func TestTheAdviceNeedsASuccessAndEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := afterAnswers(manyRefusals, tooMany, 1)
-		must.Equal(t, "advice in an outage", "", b.Hint())
+		must.Equal(t, "advice in an outage", false, b.SeesLimit())
 
 		b.RecordSuccess()
 		b.RecordAnswer(tooMany, 1)
-		must.Equal(t, "advice at a limit", true, b.Hint() != "")
+		must.Equal(t, "advice at a limit", true, b.SeesLimit())
 
 		time.Sleep(adviceLasts)
-		must.Equal(t, "advice afterwards", "", b.Hint())
+		must.Equal(t, "advice afterwards", false, b.SeesLimit())
 	})
 }

@@ -1,10 +1,9 @@
 package delivery
 
 import (
-	"cmp"
-
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/status"
+	"rabbitonce/proxy/status/hint"
 )
 
 // AddStatus adds the requests in flight, and the state of all that an attempt needs.
@@ -23,7 +22,12 @@ func (d *Deliverer) AddStatus(s *status.Queue) {
 		s.RefusedLogin = output.ErrText(login.Refusal())
 	}
 	s.LastAnswer = d.Service.LastAnswer()
-	s.Hint = cmp.Or(d.Limiter.Hint(), d.Refusals.Hint())
+
+	s.Hint = d.Limiter.Hint()
+	if s.Hint == "" && d.Refusals.SeesLimit() {
+		s.Hint = hint.DeferralProblem + ": " + hint.DeferralRemedy
+		s.HintIsForDeferrals = true
+	}
 
 	s.GoesOnWithoutStore = d.Records.Optional
 	s.SlowStore = d.Records.SlowStore.Status()

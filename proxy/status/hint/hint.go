@@ -28,6 +28,13 @@ const rejectedConflict = "the service rejects these messages with 409: its respo
 const conflictAsSuccess = "Only if your service answers 409 solely for finished work, add 409 to your successes and to no other list, " +
 	"as in FORWARD_STATUS_DONE=204,409 or FORWARD_STATUS_DONE=200-299,409: otherwise that loses messages"
 
+// These explain many deferrals of the same messages, while others succeed.
+const (
+	DeferralProblem = "the service defers the same messages again and again"
+	DeferralRemedy  = "if it has a rate limit, set FORWARD_RATE just below that limit, divided by the number of replicas. " +
+		"If it is full, lower FORWARD_CONCURRENCY. If it defers only certain messages, change nothing"
+)
+
 const (
 	wrongPath   = "the service does not know the path or does not accept POST there: check FORWARD_URL"
 	wrongMethod = wrongPath + ". If it wants PUT, PATCH or DELETE, set FORWARD_METHOD"

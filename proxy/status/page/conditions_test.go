@@ -235,9 +235,9 @@ func conditionCases() map[string]conditionCase {
 			[]string{"", "cannot be tested now", `"top"><span class="mark ok`},
 		},
 		"deferrals": {
-			func(s snapshot) { s.Hint = status.RefusalProblem + ": set FORWARD_RATE" },
+			func(s snapshot) { s.Hint, s.HintIsForDeferrals = "in any words", true },
 			"hint", consumed,
-			[]string{"defers the same messages", "Set FORWARD_RATE."},
+			[]string{"defers the same messages", "If it has a rate limit, set FORWARD_RATE"},
 		},
 
 		"falling behind": {
