@@ -14,13 +14,17 @@ func (q *Queue) Status() status.Queue {
 		DeadLetterQueue: q.cfg.DeadLetterQueue,
 		Prefetch:        q.cfg.Prefetch,
 		Concurrency:     q.cfg.Forward.Concurrency,
-		Limits:          q.limits(),
+		Setup:           q.loop.Limiter.Hints,
 
 		Paused:        q.pauseStatus(),
 		Bindings:      q.bindings.status(),
 		FailedReplies: q.failedReplies(),
 		SetupWarnings: q.warnings.List(),
 	}
+
+	s.Setup.Lease = q.cfg.Dedup.Lease
+	s.Setup.Grace = q.shared.Cfg.ShutdownGrace
+	s.Setup.Load = q.shared.loads[q.client.Address()]
 
 	q.loop.AddStatus(&s)
 	q.source.AddStatus(&s)

@@ -36,8 +36,8 @@ import (
 	"rabbitonce/proxy/pipeline/telemetry/tracing"
 	"rabbitonce/proxy/status/backlog"
 	"rabbitonce/proxy/status/drops"
+	"rabbitonce/proxy/status/hint"
 	"rabbitonce/proxy/status/symptom"
-	"rabbitonce/proxy/status/unknown"
 	"rabbitonce/proxy/wait"
 )
 
@@ -68,7 +68,14 @@ type Shared struct {
 	cluster    *failover.Cluster  // nil if RABBITMQ_URL has one host
 	balancer   *failover.Balancer // nil if it has several
 
-	loads map[string]*unknown.Load // by the address of a service
+	loads map[string]hint.Load // by the address of a service; complete once all queues are built
+}
+
+func (s *Shared) addLoad(address string, concurrency int) {
+	if s.loads == nil {
+		s.loads = map[string]hint.Load{}
+	}
+	s.loads[address] = s.loads[address].With(concurrency)
 }
 
 // NewQueue builds a queue with the features that its settings call for, and registers its metrics. It opens no
@@ -134,7 +141,6 @@ type wiring struct {
 	workQueue *longwork.WorkQueue
 	failovers []failoverWatch
 
-	load     *unknown.Load
 	features []feature
 }
 
@@ -193,7 +199,7 @@ func (w *wiring) build() (err error) {
 	w.workQueue = w.newWorkQueue()
 	w.failovers = w.newFailovers()
 
-	w.load = w.addLoad()
+	w.shared.addLoad(w.client.Address(), w.cfg.Forward.Concurrency)
 	w.features = w.listFeatures()
 	return nil
 }

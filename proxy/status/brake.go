@@ -127,7 +127,7 @@ func brakeOn(s *Snapshot) *Notice {
 		Since:     state.Since,
 	}
 	if why := state.Failure.WhyUnknown; why.IsOwnLimit() {
-		notice.Remedy = remedy.Prose(s.Limits.Advice(why)) + commands
+		notice.Remedy = remedy.Prose(s.Setup.ForUnknown(why)) + commands
 	}
 	if state.Holds == "retries" {
 		notice.Severity = SeverityWarning // new messages are not slowed down

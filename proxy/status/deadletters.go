@@ -89,7 +89,7 @@ func (s *Snapshot) preventionAdvice() remedy.Text {
 		causes = append(causes, f.Failure.WhyUnknown)
 	}
 
-	advice := s.Limits.Advice(causes...)
+	advice := s.Setup.ForUnknown(causes...)
 	if advice == "" {
 		return ""
 	}

@@ -42,7 +42,7 @@ func unclaimableMessages(s *Snapshot) *Notice {
 
 // timeoutAdvice never advises a higher concurrency, which multiplies the work if requests time out in line.
 func (s *Snapshot) timeoutAdvice() remedy.Text {
-	return remedy.Prose(s.Limits.Advice(unknown.Timeout)) +
+	return remedy.Prose(s.Setup.ForUnknown(unknown.Timeout)) +
 		" If they never end, keep the timeout, and check the service for a lock, a full pool or a slow database. " +
 		"`rabbitonce inspect QUEUE` lists the requests in flight."
 }

@@ -8,9 +8,9 @@ import (
 	"rabbitonce/proxy/status/backlog"
 	"rabbitonce/proxy/status/drops"
 	"rabbitonce/proxy/status/failure"
+	"rabbitonce/proxy/status/hint"
 	"rabbitonce/proxy/status/sharedid"
 	"rabbitonce/proxy/status/symptom"
-	"rabbitonce/proxy/status/unknown"
 )
 
 // Status is the response of /status.
@@ -94,10 +94,10 @@ type Queue struct {
 
 	LastRepeatAfterTakeover *time.Time `json:"last_repeat_after_takeover,omitempty"` // nil until a message is resent after a crash
 
-	SlowResend *SlowResend      `json:"-"` // nil until a search may have missed work
-	Limits     unknown.Settings `json:"-"` // for the advice on unknown outcomes
-	Drops      drops.Report     `json:"-"` // by the queue's TTL or length limit
-	LastAnswer time.Time        `json:"-"` // of a service that is up
+	SlowResend *SlowResend  `json:"-"` // nil until a search may have missed work
+	Setup      hint.Setup   `json:"-"` // for the advice on unknown outcomes
+	Drops      drops.Report `json:"-"` // by the queue's TTL or length limit
+	LastAnswer time.Time    `json:"-"` // of a service that is up
 
 	// LastSkippedEmptyBody is nil until hash makes a duplicate of a message without a body.
 	LastSkippedEmptyBody *time.Time `json:"last_skipped_empty_body,omitempty"`

@@ -6,7 +6,7 @@ import (
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
-	"rabbitonce/proxy/status/unknown"
+	"rabbitonce/proxy/status/hint"
 )
 
 const concurrencySubject = findingSubject("concurrency")
@@ -31,8 +31,8 @@ func checkConcurrency(queues []config.Queue) (findings []finding) {
 	return findings
 }
 
-func loadsByAddress(queues []config.Queue) map[string]unknown.Load {
-	loads := map[string]unknown.Load{}
+func loadsByAddress(queues []config.Queue) map[string]hint.Load {
+	loads := map[string]hint.Load{}
 	for _, queue := range queues {
 		client, err := forward.New(queue.Forward, queue.Name)
 		if err != nil {
@@ -41,9 +41,7 @@ func loadsByAddress(queues []config.Queue) map[string]unknown.Load {
 		address := client.Address()
 		client.Close()
 
-		load := loads[address]
-		load.Add(queue.Forward.Concurrency)
-		loads[address] = load
+		loads[address] = loads[address].With(queue.Forward.Concurrency)
 	}
 	return loads
 }

@@ -193,9 +193,6 @@ var webPage = regexp.MustCompile(`(?i)<!doctype html|<html|type=.?password`)
 
 var byteOrderMark = []byte("\ufeff")
 
-const byteOrderMarkRemedy = "in PHP, save the script and its includes without a byte order mark, " +
-	"which sends the status 200 before the script can set another"
-
 // judgeSuccess returns the finding for a response whose status counts as success. The finding is a warning if the body
 // suggests that the handler did not do its work.
 func judgeSuccess(subject findingSubject, message string, body []byte) finding {
@@ -214,7 +211,7 @@ func judgeSuccess(subject findingSubject, message string, body []byte) finding {
 			"if the service did the work, set "+hint.AnyDoneText+". "+
 				"Otherwise check that FORWARD_URL names no login or default page, and whether FORWARD_BODY must make a form")
 	case bytes.HasPrefix(body, byteOrderMark):
-		return subject.warn(message+", but the response starts with a byte order mark", byteOrderMarkRemedy)
+		return subject.warn(message+", but the response starts with a byte order mark", hint.ByteOrderMark)
 	}
 	return subject.ok("%s", message)
 }
@@ -223,61 +220,8 @@ const unsentRemedy = "give the sample every field that the settings name. " +
 	"It has no AMQP headers or properties, so put fixed text in place of their placeholders for this check. " +
 	"To see how the service refuses a message, use a complete sample with an unknown product or customer"
 
-const bodyRemedy = "send a body that the service accepts (a template in FORWARD_BODY can make a form, XML or other JSON of it)"
-
-// dryRemedy returns the advice for a dry request that did not succeed. If the result points to a particular cause,
-// advice for that cause replaces or extends generalAdvice.
-func dryRemedy(target string, result forward.Result, generalAdvice string) string {
-	mayBeSlow := result.Status == http.StatusBadGateway || result.Status == http.StatusGatewayTimeout
-	failedItself := result.Status >= http.StatusInternalServerError && !mayBeSlow || errors.Is(result.Err, forward.ErrServerError)
-
-	switch {
-	case result.FalseSuccess() != nil:
-		return "look in the service whether the work was done. " + result.FalseSuccess().Remedy
-	case result.IsUnlisted2xx() && bytes.HasPrefix(result.Excerpt, byteOrderMark):
-		return byteOrderMarkRemedy
-	case result.IsUnlisted2xx():
-		return "look in the service whether the work was done. " + hint.Unlisted(result.Status)
-	case hasSpecificHint(result):
-		return hint.Setup{Target: target}.For(result)
-	case failedItself && result.Outcome == forward.Unknown:
-		return orRateLimit("read in the service's log why it fails", result.Status)
-	case result.Status == http.StatusInternalServerError && result.Outcome == forward.Fail:
-		return "read in the service's log why it fails. If that shows nothing, " + generalAdvice
-	case result.Status == http.StatusBadRequest:
-		return generalAdvice + ". If the answer asks for a header, add it to FORWARD_HEADERS. " + forward.HostHint
-	case result.Status == http.StatusUnprocessableEntity:
-		return generalAdvice + ". In Rails, 422 may come from CSRF protection: send its token, or exempt the route from it"
-	}
-	return orRateLimit(generalAdvice, result.Status)
-}
-
-// hasSpecificHint reports whether package hint names a particular cause for result, rather than general advice.
-func hasSpecificHint(result forward.Result) bool {
-	const statusPageExpired = 419 // Laravel's answer to a missing CSRF token
-
-	switch result.Status {
-	case http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusConflict, http.StatusRequestEntityTooLarge,
-		http.StatusUnsupportedMediaType, statusPageExpired, http.StatusMisdirectedRequest:
-		return true
-	}
-
-	isRedirect := result.Status/100 == 3
-	unanswered := result.Outcome == forward.Unknown && result.Status == 0
-	connectionBroke := unanswered && !errors.Is(result.Err, forward.ErrTimeout)
-	isKnownError := forward.FastCGIHint(result.Err) != "" ||
-		hint.Unfinished(result.Err) != "" ||
-		errors.Is(result.Err, forward.ErrFailText) ||
-		errors.Is(result.Err, forward.ErrNoDoneText) ||
-		errors.Is(result.Err, forward.ErrNotHTTP) ||
-		errors.Is(result.Err, forward.ErrNotOffered)
-	return isRedirect || connectionBroke || isKnownError
-}
-
 // judgeDryRequest returns a finding that says what would happen to a real message with this result.
 func judgeDryRequest(subject findingSubject, target string, result forward.Result) finding {
-	const orRemap = ", or change the meaning of this status with FORWARD_STATUS_*"
-
 	if result.Outcome == forward.Reject && result.Status == 0 {
 		return subject.fail("the dry request was not sent, and a message would be dead-lettered: "+output.ErrText(result.Err), unsentRemedy)
 	}
@@ -290,24 +234,23 @@ func judgeDryRequest(subject findingSubject, target string, result forward.Resul
 		summary += ", but " + falseSuccess.Problem
 	}
 
+	setup := hint.Setup{Target: target, IsDryRequest: true}
+	remedy := orRateLimit(setup.For(result), result.Status)
+
 	switch result.Outcome {
 	case forward.Done:
 		if result.Status/100 == 3 {
 			return subject.warn(summary+": a message would succeed, wherever the redirect leads",
-				"if the service did the work, set "+hint.Setup{Target: target}.DoneText(result))
+				"if the service did the work, set "+setup.DoneText(result))
 		}
 		return judgeSuccess(subject, summary+": a message would succeed", result.Excerpt)
 	case forward.Defer:
-		remedy := dryRemedy(target, result, "wait until the service is ready"+orRemap)
 		return subject.warn(summary+": a message would be retried later", remedy)
 	case forward.Fail:
-		remedy := dryRemedy(target, result, "check the path of FORWARD_URL and the credentials in FORWARD_HEADERS"+orRemap)
 		return subject.fail(summary+": a message would be retried, and dead-lettered after RETRY_MAX_ATTEMPTS", remedy)
 	case forward.Reject:
-		remedy := dryRemedy(target, result, bodyRemedy+orRemap)
 		return subject.fail(summary+": a message would be dead-lettered at once", remedy)
 	case forward.Unknown:
-		remedy := dryRemedy(target, result, "check that the service answers within FORWARD_TIMEOUT")
 		return subject.fail(summary+": the outcome of a message would be unknown", remedy)
 	}
 	// The request did not reach the service.

@@ -7,7 +7,7 @@ import (
 
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/output"
-	"rabbitonce/proxy/status/unknown"
+	"rabbitonce/proxy/status/hint"
 )
 
 // dryTiming is how long a successful dry request took.
@@ -56,7 +56,7 @@ func dryTimings(findings []finding) (timings []dryTiming) {
 	return timings
 }
 
-func adviseOnAddress(address string, load unknown.Load, timings []dryTiming) []finding {
+func adviseOnAddress(address string, load hint.Load, timings []dryTiming) []finding {
 	var slowest dryTiming
 	workers := 1
 	for _, timing := range timings {

@@ -27,7 +27,7 @@ func (s Setup) ForDeadLetter(result forward.Result) string {
 
 	switch {
 	case errors.Is(result.Err, forward.ErrServerError):
-		return failure.WithAdvice(problem, s.ForServerError(result.Status)+". "+releaseBrake)
+		return failure.WithAdvice(problem, s.forServerError(result.Status)+". "+releaseBrake)
 	case errors.Is(result.Err, forward.ErrFormRedirect):
 		return failure.WithAdvice(problem, s.forDoubtedRedirect(result))
 	case errors.Is(result.Err, forward.ErrLateError):
@@ -37,8 +37,8 @@ func (s Setup) ForDeadLetter(result forward.Result) string {
 	}
 }
 
-// ForServerError says how to get fewer unknown outcomes from a status, as sentences without the last period.
-func (s Setup) ForServerError(status int) string {
+// forServerError says how to get fewer unknown outcomes from a status, as sentences without the last period.
+func (s Setup) forServerError(status int) string {
 	advice := "Read the cause in its log. " + s.forDatabaseOutage()
 
 	if status == http.StatusInternalServerError && s.Retry500 != "" {

@@ -1,8 +1,6 @@
 package hint
 
 import (
-	"errors"
-
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/output"
@@ -34,9 +32,6 @@ func (s Setup) ForFailure(f failure.Failure, result forward.Result) string {
 			"check that the service reaches SIDECAR_URL and reports working at least twice in FORWARD_SILENCE"
 	case f.Kind == failure.Job:
 		return "the service reports that its jobs do not succeed: look at its log"
-	case errors.Is(result.Err, forward.ErrNotOffered):
-		return "the service accepts jobs that it cannot report on: " +
-			"set FORWARD_WORK_MAX, and have it answer 503 without Delivery-Report"
 
 	case f.Outcome == forward.Reject && f.Status == 0:
 		return "cannot build requests from the messages: check FORWARD_BODY and the placeholders of FORWARD_URL, " +

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/forward"
+	"rabbitonce/proxy/status/unknown"
 	"rabbitonce/proxy/test/kit/must"
 )
 
@@ -15,6 +16,8 @@ func TestAHintLeavesOutWhatIsRuledOut(t *testing.T) {
 	withSlash := Setup{Target: fresh.Target + "/"}
 	worked := Setup{HasWorked: true}
 	probed := Setup{HasHealthPath: true}
+	dry := Setup{IsDryRequest: true}
+	unoffered := forward.Result{Outcome: forward.Unknown, Status: 202, Err: forward.ErrNotOffered}
 
 	redirect := func(location string) forward.Result { return forward.Result{Status: 307, Location: location} }
 	answer := func(status int, page string) forward.Result {
@@ -44,6 +47,9 @@ func TestAHintLeavesOutWhatIsRuledOut(t *testing.T) {
 		"500 with a health path": {probed, answer(500, ""), "the health path must check the database", "FORWARD_HEALTH_PATH"},
 		"500 without one":        {fresh, answer(500, ""), "FORWARD_HEALTH_PATH to a path that checks the database", "must check"},
 		"a crash":                {worked, forward.Result{Err: io.EOF}, "crash", "https://"},
+		"a dry request's 401":    {dry, answer(401, ""), "requires credentials", "FORWARD_STATUS_"},
+		"a dry request's 429":    {dry, forward.Result{Outcome: forward.Defer, Status: 429}, "wait until", "FORWARD_CONCURRENCY"},
+		"a dry request's job":    {dry, unoffered, "set FORWARD_WORK_MAX", "the service fails"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			hint := c.setup.For(c.result)
@@ -52,6 +58,22 @@ func TestAHintLeavesOutWhatIsRuledOut(t *testing.T) {
 			must.Omit(t, hint, c.omits)
 		})
 	}
+}
+
+func TestEachRemedyForUnknownOutcomesIsGivenOnce(t *testing.T) {
+	setup := Setup{Timeout: time.Minute, Load: Load{}.With(4).With(8)}
+
+	for _, causes := range [][]unknown.Cause{
+		{unknown.SlowConnection},
+		{unknown.SlowConnection, unknown.Connection, 0, unknown.Timeout, unknown.Timeout},
+	} {
+		advice := setup.ForUnknown(causes...)
+
+		must.Equal(t, "remedies for workers", 1, strings.Count(advice, "up to 12 requests at once, from 2 queues"))
+		must.Equal(t, "remedies for proxies", 1, strings.Count(advice, "above FORWARD_TIMEOUT (60s)"))
+	}
+
+	must.Equal(t, "the advice for a known outcome", "", setup.ForUnknown(0))
 }
 
 func TestARateLimitOrHTTPSRulesOutTheUsualHint(t *testing.T) {

@@ -1,4 +1,4 @@
-// Package unknown says why the outcome of a request is unknown, and what prevents each cause.
+// Package unknown says why the outcome of a request is unknown. Package hint says what prevents each cause.
 package unknown
 
 import (
@@ -16,7 +16,7 @@ import (
 // is known, or that this replica has not seen why it is not.
 type Cause uint8
 
-// The causes, in the order of their advice.
+// The causes.
 const (
 	Timeout        Cause = iota + 1 // FORWARD_TIMEOUT ran out
 	LostLease                       // rabbitonce cut the request off

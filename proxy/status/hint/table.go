@@ -1,0 +1,162 @@
+package hint
+
+import (
+	"bytes"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"rabbitonce/forward"
+	"rabbitonce/forward/batchcodec"
+	"rabbitonce/forward/proxyprobe"
+	"rabbitonce/proxy/body/jq"
+)
+
+// row is a sentence, and whether the sign that calls for it is there.
+type row struct {
+	hasSign  bool
+	sentence string
+}
+
+// first returns the sentence of the first row that has its sign.
+func first(rows []row) string {
+	for _, row := range rows {
+		if row.hasSign {
+			return row.sentence
+		}
+	}
+	return ""
+}
+
+const (
+	statusPageExpired  = 419 // Laravel's status for a missing CSRF token
+	statusClientClosed = 499 // Traefik's status when its own read timeout ends a request
+)
+
+var (
+	// namesCSRF matches a page that gives a missing CSRF token as the cause.
+	namesCSRF = regexp.MustCompile(`(?i)csrf (verification|token)|InvalidAuthenticityToken`)
+	// mayBeRailsCSRF matches what Rails answers to a missing CSRF token: nothing, a web page, the exception, or the status text.
+	mayBeRailsCSRF = regexp.MustCompile(`(?i)^$|<html|csrf|authenticity|unprocessable`)
+)
+
+// table returns the hints for a failed request, in order of precedence.
+func (s Setup) table(result forward.Result) []row {
+	is := func(err error) bool { return errors.Is(result.Err, err) }
+	status := func(statuses ...int) bool { return slices.Contains(statuses, result.Status) }
+
+	isDry := s.IsDryRequest
+	isUnlisted := result.IsUnlisted2xx()
+	hasByteOrderMark := bytes.HasPrefix(result.Excerpt, []byte("\ufeff"))
+	failedItself := result.Status >= 500 && !status(502, 504) || is(forward.ErrServerError)
+	connectionBroke := status(0) && result.Err != nil && !is(forward.ErrTimeout)
+	mayBeTraefik := string(result.Excerpt) == "404 page not found\n"
+	isDenied := status(401, 403)
+	isRejected := status(400, 422) || result.Outcome == forward.Reject
+
+	return []row{
+		{is(forward.ErrNotOffered), "the service accepts jobs that it cannot report on: " +
+			"set FORWARD_WORK_MAX, and have it answer 503 without Delivery-Report"},
+		{s.HasLogin && WithLogin(result) != "", WithLogin(result)},
+		{is(jq.ErrTooSlow), "no request is sent, because " + jq.ErrTooSlow.Error()},
+
+		// Errors that can follow saved work.
+		{isDry && failedItself && result.Outcome == forward.Unknown, readLog},
+		{is(forward.ErrLateError), lateError + ". " + s.forDatabaseOutage()},
+		{is(forward.ErrStock500), stock500},
+		{is(forward.ErrServerError), forward.ErrServerError.Error() + ". " + s.forServerError(result.Status)},
+
+		// Successes that do not count.
+		{is(batchcodec.ErrNotListed), batchcodec.NotListedRemedy},
+		{isUnlisted && isDry && hasByteOrderMark, ByteOrderMark},
+		{isUnlisted && isDry, lookInService + Unlisted(result.Status)},
+		{isUnlisted && s.HasHealthPath, unlisted + Unlisted(result.Status)},
+		{isUnlisted, unlisted + Unlisted(result.Status) +
+			". If a login or maintenance page answers, set FORWARD_HEALTH_PATH and FORWARD_HEALTH_STATUS"},
+		{is(forward.ErrNoDoneText), "the answer lacks FORWARD_DONE_TEXT. " + NoDoneText},
+		{is(forward.ErrFailText), "the service's responses contain FORWARD_FAIL_TEXT: look at its log"},
+
+		// No answer of the service.
+		{is(forward.ErrAmbiguous503), s.forGatewayError()},
+		{is(forward.ErrNotHTTP), "the response is not HTTP: check the port of FORWARD_URL, and use https:// if that port requires TLS"},
+		{connectionBroke && (s.HasWorked || s.HasSpokenHTTP), broken + " for a crash"},
+		{connectionBroke && strings.HasPrefix(s.Target, "https://"), broken +
+			", and FORWARD_TLS_CERT_FILE if it requires a client certificate"},
+		{connectionBroke, broken + ", and use https:// in FORWARD_URL if the port requires TLS, or fastcgi:// if it speaks FastCGI"},
+
+		// Access.
+		{isDenied && result.RetryAfter > 0, overloaded},
+		{isDenied && namesCSRF.Match(result.Excerpt), csrf},
+		{isDenied && s.HasWorked, "the service accepted earlier messages: look at its log. " +
+			"The handler may fail, and its error page need a login. Or the credentials in FORWARD_HEADERS have expired: " +
+			"FORWARD_LOGIN_URL can renew them"},
+		{status(401, 407), credentials},
+		{status(403), credentials + ". Or, as in Django and Spring, " + csrf + ". " +
+			"If the service refuses the host name, as Rails does outside config.hosts, set Host in FORWARD_HEADERS"},
+		{status(statusPageExpired), csrf},
+
+		// Other statuses that name their cause.
+		{status(301, 302, 303, 307, 308), s.forRedirect(result)},
+		{status(405), wrongPath + ". If it wants PUT, PATCH or DELETE, set FORWARD_METHOD"},
+		{status(409) && result.Outcome == forward.Reject, rejectedConflict},
+		{status(409), Conflict},
+		{status(413, 431), "the request is too large for the service or a proxy in front of it: raise its limit"},
+		{status(415), "the service does not accept this content type: " +
+			"add a line such as Content-Type: application/json to FORWARD_HEADERS " +
+			"(FORWARD_CONTENT_TYPE applies only to messages without a type). For a form or XML, put a template into FORWARD_BODY"},
+		{status(421), "the server does not serve this host name: check FORWARD_URL, or set Host in FORWARD_HEADERS"},
+
+		// Guesses for a dry request, which puts no load on the service, and whose sample may be at fault.
+		{isDry && status(500) && result.Outcome == forward.Fail, readLog + ". If that shows nothing, " + forDryOutcome(result)},
+		{isDry && status(400), forDryOutcome(result) +
+			". If the answer asks for a header, add it to FORWARD_HEADERS. " + forward.HostHint},
+		{isDry && status(422), forDryOutcome(result) +
+			". In Rails, 422 may come from CSRF protection: send its token, or exempt the route from it"},
+		{isDry, forDryOutcome(result)},
+
+		// Guesses for a queue's requests.
+		{status(0), "the service sends no complete response: " +
+			"check its log, and set FORWARD_TIMEOUT to at least 1.5 times the service's own time limit"},
+		{status(404) && mayBeTraefik && !s.HasHealthPath, wrongPath +
+			". Behind Traefik, a stopped service gets 404 too: set FORWARD_HEALTH_PATH"},
+		{status(404) && s.HasWorked, "the service accepted earlier messages: its response shows what it cannot find. " +
+			"If the route has moved, check FORWARD_URL"},
+		{status(404), wrongPath},
+		{status(410), "the service says that something no longer exists: its response shows what. " +
+			"If it means the route, check FORWARD_URL"},
+		{status(425, 429, 503), overloaded},
+		{status(statusClientClosed, 502, 504), s.forGatewayError()},
+		{isRejected && s.HasWorked && namesCSRF.Match(result.Excerpt), "the session or its CSRF token has ended: " +
+			"renew both in FORWARD_HEADERS. To hold the queue next time, set FORWARD_HEALTH_PATH to a page that needs the login"},
+		{isRejected && s.HasWorked, "the service rejects these messages, although it accepted earlier ones: " +
+			"its response shows whether the messages or a change of the service are the cause"},
+		{status(400), rejects + ". " + forward.HostHint},
+		{status(422) && mayBeRailsCSRF.Match(result.Excerpt), rejects + ". Or, as in Rails, " + csrf},
+		{isRejected, rejects},
+		{true, "the service fails: look at its log. " + s.forDatabaseOutage()},
+	}
+}
+
+func (s Setup) forGatewayError() string {
+	if s.HasHealthPath {
+		return gateway
+	}
+	return gateway + ". If the service is down, the probe has missed that: " + proxyprobe.HealthRemedy
+}
+
+// forDryOutcome returns what to try after a dry request whose answer names no cause.
+func forDryOutcome(result forward.Result) string {
+	const orRemap = ", or change the meaning of this status with FORWARD_STATUS_*"
+
+	switch result.Outcome {
+	case forward.Defer:
+		return "wait until the service is ready" + orRemap
+	case forward.Fail:
+		return "check the path of FORWARD_URL and the credentials in FORWARD_HEADERS" + orRemap
+	case forward.Reject:
+		return "send a body that the service accepts (a template in FORWARD_BODY can make a form, XML or other JSON of it)" + orRemap
+	default:
+		return "check that the service answers within FORWARD_TIMEOUT"
+	}
+}
