@@ -17,7 +17,6 @@ from pygments.lexers import find_lexer_class_for_filename
 
 PARSER = MarkdownIt("commonmark").enable(["table", "strikethrough"])
 NOT_SEARCHED = "---\nsearch: {exclude: true}\nhide: [toc]\n---\n"
-OLDER_UPGRADES = Path("docs/older-upgrades.md")  # its advice would mislead a search about the current version
 
 
 def parse(page: Path) -> SyntaxTreeNode:
@@ -89,7 +88,7 @@ def convert_markdown(page: Path) -> tuple[str, list[Path]]:
         link.attrs["href"] = address._replace(path=link_between(page, target)).geturl()
 
     anchors = Counter()
-    blocks = [NOT_SEARCHED] if page == OLDER_UPGRADES else []
+    blocks = []
     for block in tree.children:
         if block.type == "heading":
             blocks.append(heading(block, anchors))

@@ -121,7 +121,7 @@ func wantTarget(t *testing.T, source, target, anchor string) {
 
 // TestMapNamesEveryPage: the manual's index links to each page, or to the index of its folder.
 func TestMapNamesEveryPage(t *testing.T) {
-	linked := []string{"README.md", "docs/README.md", olderUpgrades}
+	linked := []string{"README.md", "docs/README.md"}
 	for _, folder := range []string{"docs", "docs/2-adopt/recipes", "docs/runbooks", "docs/examples/inbox"} {
 		for _, link := range pageLink.FindAllStringSubmatch(doctest.Read(t, folder+"/README.md"), -1) {
 			linked = append(linked, filepath.Join(folder, link[1]))

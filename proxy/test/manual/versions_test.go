@@ -10,9 +10,6 @@ import (
 	"rabbitonce/proxy/test/kit/must"
 )
 
-// olderUpgrades continues the changelog. Only that links to it, which keeps it out of the navigation.
-const olderUpgrades = "docs/older-upgrades.md"
-
 var (
 	// dottedNumber matches a whole number with points in it, and so all of an IP address.
 	dottedNumber = regexp.MustCompile(`\d+(?:\.\d+)+`)
@@ -57,10 +54,10 @@ func TestDocsKeepOldVersionsInTheChangelog(t *testing.T) {
 	current := latest[1]
 	must.Contain(t, doctest.Read(t, "charts/rabbitonce/Chart.yaml"), "appVersion: "+current+"\n")
 
-	released := versionsIn(doctest.Read(t, changelog) + doctest.Read(t, olderUpgrades))
+	released := versionsIn(doctest.Read(t, changelog))
 	for _, page := range pages(t) {
 		old := oldVersions(doctest.Read(t, page), current, released)
-		if page != changelog && page != olderUpgrades && len(old) > 0 {
+		if page != changelog && len(old) > 0 {
 			t.Errorf("%s has %q: move notes on old versions to %s", page, old, changelog)
 		}
 	}
