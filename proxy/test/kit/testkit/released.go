@@ -10,7 +10,7 @@ import (
 )
 
 // ReleasedCommit is the previous release, whose replicas must be able to share queues and records with the present code.
-const ReleasedCommit = "29d8d4c1f2f9a911e2349c62d77168a2407a360d"
+const ReleasedCommit = "151b484d5a8a284383ed25f0783bd6f71931b18c"
 
 // buildingCommit lets one earlier version be built at a time. Most share their libraries, which builds that run at once would
 // each compile, because none finds them in the cache yet.

@@ -153,8 +153,7 @@ func awaitNextCheckIns(d *fixture.Deployment, redis *testkit.Redis) {
 // Catches: a list of check-ins or a recall that the other release cannot read.
 func TestForgetReachesTheReplicasOfBothReleases(t *testing.T) {
 	t.Parallel()
-	const firstWithCheckIns = "151b484d5a8a284383ed25f0783bd6f71931b18c"
-	earlier, present := fixture.BuildCommit(t, firstWithCheckIns), fixture.Shared.Binary
+	earlier, present := fixture.BuildCommit(t, testkit.ReleasedCommit), fixture.Shared.Binary
 
 	redis := fixture.New(t).StartRedis(testkit.RedisOptions{Volatile: true})
 
