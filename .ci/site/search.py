@@ -1,4 +1,4 @@
-"""Makes each setting, log message, metric and command a search result of its own.
+"""Makes each setting, log message and metric a search result of its own.
 
 Zensical finds whole sections, and ranks matches in titles first. A row of a long table would come after every passing mention.
 """
@@ -13,7 +13,6 @@ PAGES = [
     Path("docs/5-reference/configuration.md"),
     Path("docs/5-reference/logs.md"),
     Path("docs/5-reference/metrics.md"),
-    Path("docs/5-reference/commands.md"),
     Path("docs/3-run/notices.md"),
     Path("docs/3-run/troubleshooting.md"),
 ]

@@ -45,11 +45,12 @@ func TestEveryCommand(t *testing.T) {
 	}
 }
 
-func TestCommandsPageHasEveryCommand(t *testing.T) {
-	commands, _, _ := strings.Cut(doctest.Read(t, "docs/5-reference/commands.md"), "\n## ")
+// The manual sends its readers to the help for the list of commands.
+func TestHelpListsEveryCommand(t *testing.T) {
+	_, help := outputOf(t, nil, "help")
 	for _, c := range Commands() {
-		if !strings.Contains(commands, "\n| `"+c.Name) {
-			t.Errorf("docs/5-reference/commands.md does not list %s", c.Name)
+		if !strings.Contains(help, "\n  "+c.Name+" ") {
+			t.Errorf("the help does not list %s", c.Name)
 		}
 	}
 }
