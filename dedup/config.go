@@ -91,6 +91,8 @@ type Config struct {
 	Memory func() *Memory `json:"-"`
 
 	// WaitReplicas is how many Redis replicas must confirm a success before it counts as recorded. Default 0.
+	// It protects a planned failover only if it is the number of all Redis replicas. Consumption then stops whenever
+	// one of them is down.
 	WaitReplicas int `env:"DEDUP_WAIT_REPLICAS, default=0"`
 }
 

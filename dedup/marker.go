@@ -20,7 +20,9 @@ const markerLifetime = 7 * 24 * time.Hour
 // also depends on the check-in that follows each renewal: see restore.go.
 //
 // A constant key would not do in place of the counter: a snapshot restores that key, but not the records written after the
-// snapshot. docs/5-reference/stores.md has the limits.
+// snapshot. docs/5-reference/stores.md has the limits. Beyond those, a failover that loses less than the last 5 seconds
+// can raise no alarm, although its records are written again. And on a shared Redis, the evicted keys may be another
+// program's.
 type Marker struct {
 	Since time.Time // when the youngest key was created; zero if there is none
 	Lost  time.Time // when the latest loss was noticed; zero if none was

@@ -7,6 +7,9 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
+// Any failed node of a cluster can stop a whole queue, even with cluster-require-full-coverage no. The node may hold
+// the queue's pause, or the key with which the store is probed.
+
 var errUseClusterSlots = errors.New("CLUSTER SHARDS is not used")
 
 // slotsOnly is a hook of a cluster's node. It makes go-redis read the topology with CLUSTER SLOTS, instead of trying

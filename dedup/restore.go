@@ -26,6 +26,11 @@ const restoreLease = 5 * time.Minute
 //   - After an eviction it writes a record only when its duplicate arrives. On a full server, each further write would evict
 //     another record.
 //
+// Another replica can still get a duplicate before its record is back: after an eviction, for 5 seconds after FLUSHDB,
+// if it starts within seconds of the loss, or if one shard behind a proxy is lost. A replica also drops all that it
+// remembers of a queue when Forget deletes more than maxRecalledKeys of its successes at once, or a selection of
+// several pages.
+//
 // What a replica knew that has died with Redis, nobody can write again. senders.go covers its claims.
 //
 // A database gets no restorer. It may be restored together with the service's work, whose replay must not be skipped.

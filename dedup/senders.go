@@ -31,6 +31,18 @@ const (
 // Redis loses only its newest writes, so a list without a replica comes with all of that replica's claims. The check-ins cannot
 // serve as this list. They belong to no queue, and must expire within minutes, whereas a host can be down for days.
 //
+// A clean restart leads to needless doubts if Redis stops first, the replica stops before Redis is back, and one of
+// these holds:
+//   - The broker stops first too.
+//   - The queue has ORDERING.
+//   - The replica holds redeliveries, as it does just after a restart or a pause.
+//   - A replica restarts again within doubtTime.
+//   - The replica was drained or paused, or the service was down, and Rest could not unlist it.
+//
+// If Redis restarts within about a minute after a replica was killed, that counts as dying together, and a restart of a
+// replica in the next minutes leads to doubts too. So it can if Redis's scripts are flushed or evicted every few
+// seconds.
+//
 // A nil *Senders stands for a store that needs no list. Senders is safe for concurrent use.
 type Senders struct {
 	restorer *restorer

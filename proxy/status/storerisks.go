@@ -7,6 +7,8 @@ import (
 )
 
 // storeCanForget returns a notice while a setting of Redis can lose records, and only those keep work from being repeated.
+// So there is none under FORWARD_ON_UNKNOWN=retry or table. DEDUP_WAIT_REPLICAS, or a provider that has disabled
+// CONFIG, excuses missing persistence, but not eviction.
 func storeCanForget(s *Snapshot) *Notice {
 	if len(s.StoreRisks) == 0 {
 		return nil

@@ -8,7 +8,8 @@
 // Secrets are found in the escapes of JSON, URLs, forms, HTML and XML, up to two deep. Of the login's own answer, only
 // the status, the error's code and a redirect's target without its query are shown.
 //
-// Beyond what that page lists, the queue's name is not hidden.
+// Beyond what that page lists, these are not hidden: the queue's name, the names of fields and elements, the path of a
+// socket or a FastCGI script, and a token or cookie from before the last maxVersions sessions or versions of a file.
 //
 // An ordinary word has up to 15 characters, with no digit and no capital after the first. In a header, a query, a path
 // or the login's body, it is hidden only as a password or a cookie, or if the header's or parameter's name suggests a

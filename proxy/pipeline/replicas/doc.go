@@ -28,6 +28,9 @@
 // not answer, shortly after a queue's first start, and after the store has lost data. It fails if it finds other
 // consumers or cannot ask the broker, and if the pause ends, changes or is lost meanwhile.
 //
+// A silent replica that forwards without the store is awaited for as long as it is listed, so --wait then needs
+// --timeout. A standby is listed as consuming, although it gets no messages.
+//
 // With ORDERING, the active replica keeps its messages until the broker's consumer timeout. If a renamed queue shares
 // DEDUP_PREFIX and DEDUP_CONSUMER with the old one, both pause, and only the named one is checked for limits. Resuming
 // all replicas does not release the brake.

@@ -23,6 +23,9 @@
 // A queue moves while any replica finishes a message, or moves one to a wait queue. A backlog is not judged while all
 // replicas are paused, or the store is down. If the broker refuses one more connection, a busy queue is not counted.
 //
+// The count of ready messages omits those that were delivered to a replica. While a client holds dead letters, their
+// count can be too low, or up to 30 minutes old.
+//
 // An import that is published for over 10 minutes looks like an overload. An overload that comes in bursts 15 minutes
 // or more apart is missed, and so can be one whose messages expire. If FORWARD_TIMEOUT or FORWARD_WORK_MAX exceeds 5
 // minutes, falling behind needs that much work, for twice that time. It is not reported if another program consumes.
