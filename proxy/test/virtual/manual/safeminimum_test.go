@@ -123,6 +123,7 @@ func TestMaintenanceCostsTheSafeMinimumNoDeadLetter(t *testing.T) {
 
 func TestEachKindOfSuccessNeedsTheSettingsThatTheManualNames(t *testing.T) {
 	data := world.Reply{Status: http.StatusOK, Body: `{"id":17}`}
+	stray := world.Reply{Status: http.StatusOK, Body: "Down for maintenance"}
 	page := world.Reply{Status: http.StatusOK, Body: "<!DOCTYPE html><html><body>Order saved</body></html>"}
 	redirect := world.Reply{Status: http.StatusSeeOther, Header: http.Header{"Location": {"/orders/17"}}}
 
@@ -133,10 +134,13 @@ func TestEachKindOfSuccessNeedsTheSettingsThatTheManualNames(t *testing.T) {
 		deadLetters []string
 	}{
 		"data":                     {data, nil, 1, nil},
+		"data with its text":       {data, []string{`FORWARD_DONE_TEXT="id":`}, 1, nil},
+		"a stray 200 in its place": {stray, []string{`FORWARD_DONE_TEXT="id":`}, 1, []string{"order unknown-outcome"}},
 		"a page with its text":     {page, []string{"FORWARD_DONE_TEXT=Order saved"}, 1, nil},
 		"a page without it":        {page, nil, 1, []string{"order unknown-outcome"}},
 		"a redirect with its text": {redirect, []string{"FORWARD_STATUS_DONE=303", "FORWARD_DONE_TEXT=/orders/"}, 1, nil},
 		"a redirect without it":    {redirect, nil, 1, []string{"order unknown-outcome"}},
+		"an unlisted redirect":     {redirect, []string{"FORWARD_STATUS_DONE=204"}, 1, []string{"order unknown-outcome"}},
 	} {
 		world.RunCase(t, name, world.Options{Environ: append(safeMinimum(t), c.settings...)}, func(_ *testing.T, w *world.World) {
 			w.Handle(world.Always(c.success))
