@@ -16,21 +16,17 @@ import (
 	"rabbitonce/proxy/test/kit/must"
 )
 
-// readmeBlock returns the README's first text between two marks.
-func readmeBlock(t *testing.T, begin, end string) string {
+// firstHandlerBlock returns the block in this language that the manual shows for its first handler.
+func firstHandlerBlock(t *testing.T, language string) string {
 	t.Helper()
-	_, rest, found := strings.Cut(doctest.Read(t, "README.md"), begin)
-	must.Equal(t, "the README has "+begin, true, found)
+	section := doctest.Section(t, "docs/2-adopt/handler.md", "## A first handler")
 
-	block, _, _ := strings.Cut(rest, end)
-	return block
+	return fixture.Submatch(t, section, "(?s)\n\n```"+language+"\n(.*?)```")
 }
 
-func readmeHandler(t *testing.T) string { return readmeBlock(t, "```php\n", "```") }
-
-func TestTheHandlerOfTheREADME(t *testing.T) {
+func TestTheManualsFirstHandler(t *testing.T) {
 	const charge = "<?php function charge(object $order): void { echo 'charging'; intdiv(1, $order->amount); }\n"
-	php := startPHP(t, "nginx", "", charge+readmeHandler(t))
+	php := startPHP(t, "nginx", "", charge+firstHandlerBlock(t, "php"))
 
 	wantOnlyPOST(t, php)
 	for body, want := range map[string]int{`{"amount":1}`: 204, `{"amount":0}`: 502, `{}`: 422} {
@@ -44,7 +40,7 @@ file_put_contents(getenv('HOME') . '/charges', $_SERVER['HTTP_IDEMPOTENCY_KEY'] 
 if ($_SERVER['HTTP_IDEMPOTENCY_KEY'] === 'killed') exec('kill -9 ' . getmypid());
 ` + failingWork + "}\n"
 
-func TestTheHandlerOfTheREADMENeverChargesTwice(t *testing.T) {
+func TestTheManualsFirstHandlerNeverChargesTwice(t *testing.T) {
 	t.Parallel()
 	failing := []string{"exit", "killed", "memory", "output-flush-throw", "throw"}
 	all := slices.Concat([]string{"approved"}, failing)
@@ -56,7 +52,7 @@ func TestTheHandlerOfTheREADMENeverChargesTwice(t *testing.T) {
 				d := deploy(t)
 				home := t.TempDir()
 				pool := fmt.Sprintf("env[HOME] = %q\nphp_admin_flag[display_errors] = %s\n", home, display)
-				php := startPHP(t, transport, pool, chargeAndFail+readmeHandler(t))
+				php := startPHP(t, transport, pool, chargeAndFail+firstHandlerBlock(t, "php"))
 
 				for _, id := range all {
 					d.PublishMessages(fixture.Text(id, `{"amount":1}`))
@@ -66,7 +62,7 @@ func TestTheHandlerOfTheREADMENeverChargesTwice(t *testing.T) {
 				_, url := php.urls(php.addr)
 				addresses := d.Settings(fixture.Env{"FORWARD_URL": url})
 				delete(addresses, "FORWARD_ON_UNKNOWN")
-				file := fixture.TempFile(t, readmeBlock(t, "<<'EOF'\n", "EOF"))
+				file := fixture.TempFile(t, firstHandlerBlock(t, ""))
 				replica := d.Launch(d.Binary, addresses, "--env-file", file)
 				replica.WaitConsuming()
 
