@@ -42,6 +42,10 @@ func TypeOf(e *Envelope) (name, place string) {
 
 // Kind tells events apart that have the same ID and body, such as "paid" and "shipped". It consists of the type and the
 // routing key, of which either may be unknown.
+//
+// A second event with the first one's ID and body still passes for a duplicate if it has copied the first one's
+// headers x-rabbitonce-*, and by chance once in 2,048 cases. It also does if the first was long work that reported its
+// success to another replica, after a restart, or after it had fallen silent.
 type Kind struct {
 	typeName string
 	key      string

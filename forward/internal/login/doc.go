@@ -30,4 +30,7 @@
 //
 // Of a failed login's answer, only the status, the error's code and a redirect's target are shown. A 429's Retry-After
 // lengthens the pause that follows.
+//
+// A request waits for a missing session for at most a tenth of FORWARD_TIMEOUT, and that wait is part of the timeout.
+// A 200 without a token looks like a wrong password, so it causes the long pauses even if an outage was its cause.
 package login

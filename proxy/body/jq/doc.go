@@ -18,4 +18,11 @@
 // longest request.
 //
 // Sixteen messages of 256 KiB, made of objects of 8 bytes that are all rewritten, fit into the chart's 64 MiB.
+//
+// The guards miss these wrong values, which the manual's examples avoid:
+//
+//   - For a missing field, +, add and join use nothing, and @uri and @base64 encode the word null.
+//   - A sum of fractions can have a rounding error that fits into 15 digits, and 1.005*100|round gives 100.
+//   - The operator + joins two prices that are strings, and .quantity < 0 is true for null and false for "-1".
+//   - The class \s misses no-break spaces, which "[\\s\\p{Z}]" matches.
 package jq

@@ -48,6 +48,7 @@
 //
 //   - A lost update of a date shows only if all messages move one date by a fixed step, such as 24 hours, but not a month.
 //   - Only repeat is sure to see a number inside JSON or a text.
+//   - A background task that changes only dates passes as another writer, with an info.
 //
 // On MariaDB, any trigger makes an INSERT fail with error 1364 if it omits an ENUM NOT NULL column without a default.
 //

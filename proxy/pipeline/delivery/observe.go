@@ -18,6 +18,9 @@ import (
 //   - It is a duplicate of a conflict whose outcome was unknown.
 //   - A crash interrupted its request, and it has been in a wait queue since.
 //
+// A conflict gets no copy if the other message has only failed, or if it overtakes long work, or a retry that is just
+// starting on another replica. A replica that observes does not warn of another consumer on the queue.
+//
 // With several replicas, after a crash, a message with the same ID as an interrupted one can wait for FORWARD_TIMEOUT.
 // The command retry-now refuses in observe mode, because nothing would keep a message waiting.
 

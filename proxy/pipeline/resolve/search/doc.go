@@ -37,4 +37,8 @@
 //
 // When a search overrules an answer, the log warns with the ID and that answer. It cannot after a crash or a redrive,
 // or if a duplicate of the message made the search.
+//
+// The controls miss an echo of the query that only some servers make, or only pages with results. More text in
+// FORWARD_LOOKUP_TEXT prevents that loss. They also miss a service that stores some IDs in another spelling, which
+// {mark} avoids. Without a witness, an empty search is believed once for each message, if the health path passes.
 package search

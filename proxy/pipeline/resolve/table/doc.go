@@ -10,4 +10,8 @@
 //
 // Inserting the key and rolling back would be another way to look. But that needs write permission, runs triggers, and
 // deadlocks on MariaDB.
+//
+// On PostgreSQL, a killed service's running statement keeps its transaction open, unless the server has
+// client_connection_check_interval. That several queues share a table without a column for the queue cannot always be
+// detected.
 package table
