@@ -454,7 +454,7 @@ components:
         forwarded_without_id: {$ref: '#/components/schemas/WithoutID', description: "only once a message was forwarded without an ID"}
         shared_ids: {$ref: '#/components/schemas/SharedIDs', description: "only once different messages had the same ID"}
         last_repeat_after_takeover: {type: string, format: date-time, description: "when a message was last sent again after a crash, without a lookup"}
-        last_expired_call: {type: string, format: date-time, description: "only once a call has expired before it could be sent, see docs/5-reference/expiry.md"}
+        last_expired_call: {type: string, format: date-time, description: "only once a call has expired before it could be sent, see docs/5-reference/policies.md#calls-that-expire-before-they-are-sent"}
         last_skipped_empty_body: {type: string, format: date-time, description: "only once hash has made a duplicate of a message without a body"}
         duplicate_run: {$ref: '#/components/schemas/DuplicateRun', description: "only for 15 minutes after many duplicates in a row, see docs/3-run/replays.md"}
         unlisted_2xx: {$ref: '#/components/schemas/Unlisted', description: "only for 15 minutes after such an answer"}

@@ -12,12 +12,12 @@ import (
 
 // The ways in which rabbitonce may do worse than a plain consumer.
 const (
-	limitIsUnread     exception = "lost: the limit is in a policy that rabbitonce has not read (expiry.md#limits)"
-	clockWasReset     exception = "lost: a restart or a success began the brake's time anew (expiry.md#limits)"
+	limitIsUnread     exception = "lost: the limit is in a policy that rabbitonce has not read (brake.md#queues-that-drop-messages)"
+	clockWasReset     exception = "lost: a restart or a success began the brake's time anew (brake.md#queues-that-drop-messages)"
 	keysBlockQueue    exception = "lost: ordered retries block the queue (ordering.md#limits)"
-	fillsInAMoment    exception = "lost: the queue fills while the first dead letters wait for their queue (expiry.md#length-limits)"
-	relyOnEachOther   exception = "lost: the full queue refuses while braked replicas still rely on each other (expiry.md#length-limits)"
-	noRoomForPrefetch exception = "lost: in an outage, the queue has no room for what a plain consumer prefetches (expiry.md#length-limits)"
+	fillsInAMoment    exception = "lost: the queue fills while the first dead letters wait for their queue (policies.md#length-limits)"
+	relyOnEachOther   exception = "lost: the full queue refuses while braked replicas still rely on each other (policies.md#length-limits)"
+	noRoomForPrefetch exception = "lost: in an outage, the queue has no room for what a plain consumer prefetches (policies.md#length-limits)"
 	cannotPassOver    exception = "late: the brake cannot pass over bad messages in this mode (waiting.md#longer-waits-under-the-brake)"
 	outrankedByBad    exception = "late: bad messages have a higher priority (waiting.md#longer-waits-under-the-brake)"
 	passedOverInARun  exception = "late: it lies inside the run, and is passed over with it (waiting.md#longer-waits-under-the-brake)"
