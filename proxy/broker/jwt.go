@@ -17,7 +17,8 @@ const (
 	partCount
 )
 
-// IsJWT reports whether a password has three parts, of which the first is the header of a token.
+// IsJWT reports whether a password has three parts, of which the first is the header of a token. Only such a
+// token is renewed. An opaque one counts as a plain password, which only new connections use.
 func IsJWT(password string) bool {
 	var header struct {
 		Algorithm string `json:"alg"`

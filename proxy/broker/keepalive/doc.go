@@ -8,4 +8,7 @@
 //
 // An ordered auto-delete queue needs a single active consumer and the configure permission. Otherwise a closed channel
 // or a consumer timeout can delete the queue, and a long pause can change the order.
+//
+// If policies cannot be read, a queue is refreshed every five minutes. So it can expire if a policy sets expires below
+// ten minutes.
 package keepalive

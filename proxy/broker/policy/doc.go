@@ -19,4 +19,16 @@
 //
 // On some brokers, such as 3.10, this package must match the policies' patterns itself. A policy whose pattern it
 // cannot parse may apply, and so causes warnings, but no refusal.
+//
+// Without a reading, every queue is assumed to expire, and every quorum queue to have a delivery limit. Nothing is then
+// refused, unless an argument names a dead-letter exchange that does not exist. A replica can also miss the arguments
+// of the dead-letter queue for its first five minutes.
+//
+// With an API that was only found, some warnings are left to check: a policy that only may match, the dead-letter
+// queue's default delivery limit, a policy that keeps dead letters for at least DEDUP_RETENTION, and a dead-letter
+// exchange that only other consumers need. The status page then warns of a [RetryGap] only in reject mode, beside
+// another consumer, or if the queue has a limit of its own.
+//
+// A RetryGap is closed some seconds after the start, or about a minute after another consumer has left. A consumer that
+// polls the queue, or is just restarting, cannot be seen, so its failures can then reach the dead-letter queue.
 package policy

@@ -22,4 +22,11 @@
 //
 // A pass can fail to read every dead letter if new ones with a higher priority keep arriving, or if those that a slow pass
 // skips rank above the rest. A copy whose priority was moved has the priority 0, so that it stays behind the unread ones.
+//
+// Killing a pass uses up one more delivery of each dead letter that it held. On a classic queue, a pass notices other
+// readers only if they are rabbitonce's commands. A dead letter whose headers cannot be decoded ends every pass, until
+// another client moves it away.
+//
+// The bytes in a queue can only be estimated. If its waiting messages are much larger than the dead letters, a queue
+// with max-length-bytes can still overflow.
 package reader

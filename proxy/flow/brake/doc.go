@@ -56,4 +56,11 @@
 // The time under a TTL counts from when the brake began to hold, because the broker does not say how long a message has
 // waited. A short expiration is forgotten once the replica has received PREFETCH messages in a row that have none, or
 // one of more than twice that time.
+//
+// A queue with overflow: reject-publish keeps moving too, so the brake does not stop its publishers. But a quorum queue
+// that has been full refuses them until it is down to 80% of its limit. Above a limit of 5,000, the brake holds again
+// before that.
+//
+// Under ORDERING, 500 rejections after a success still pass, at one a second. A quorum queue hides another program's
+// standby from AMQP, so the brake does not hold for it.
 package brake

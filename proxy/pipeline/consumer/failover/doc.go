@@ -27,4 +27,8 @@
 // A confirm is overdue after about 12 seconds, even without a cluster, and the unconfirmed messages may then arrive
 // twice. If every published message goes to a queue that stays full, the publisher keeps changing hosts. A consumer
 // leaves a leader that is cut off only once messages pile up.
+//
+// An ordered queue without a single active consumer waits out the time for which the broker keeps a lost node's
+// deliveries. That wait can end early or be missed: after a load balancer's reset or an election, if the replica stops
+// or is paused, beside a second replica, or if the broker's timeout is longer than the policies show.
 package failover
