@@ -1,7 +1,7 @@
 <?php
 // Run rabbitonce with FORWARD_STATUS_DONE=204.
 ob_start(); // otherwise any output, even a warning, sends the status too early
-http_response_code(500); // if the script ends early, the message is retried
+http_response_code(500); // if the script ends early, that is no success
 
 if ($_SERVER['REQUEST_METHOD'] !== 'POST') {
     header('Allow: POST', true, 405);
