@@ -21,4 +21,7 @@
 //
 // Duplicates are found at least 2,500 messages back. A permanent sample of 1,000 values a place finds counters that
 // restart.
+//
+// A shovel changes a message's routing key, so a shovelled message and its resend count as different content until the
+// process restarts.
 package advice

@@ -13,4 +13,15 @@
 // script.
 //
 // What a queue does with the results is in pipeline/outage.
+//
+// These details of proxies add to the manual, whose settings and configurations make them harmless:
+//
+//   - The manual's nginx configuration keeps the 502 for PROBE, because that shows the restart of a container. Without
+//     client_max_body_size, nginx answers a body over 1 MB with 413. Without max_fails=0, one failure disables a server
+//     of an upstream block for ten seconds.
+//   - nginx drops headers whose names have underscores. rabbitonce's own headers have none.
+//   - Caddy's lb_try_duration lets requests to a stopped service wait, so near FORWARD_TIMEOUT they time out.
+//   - Caddy 2.6, and Traefik with fastProxy, complete a chunked 200 that the service broke off.
+//   - Traefik answers 404 when a stopped container's router vanishes, so only a health path shows that outage.
+//   - If Apache answers the probe itself, FORWARD_ON_UNKNOWN=retry resends each message until RETRY_MAX_AGE.
 package proxyprobe

@@ -36,4 +36,10 @@
 //     paused, or a message is near the delivery limit, the active replica keeps them.
 //   - If you lower PREFETCH on a quorum queue, then returned messages can change order for a while; give all replicas
 //     the same value. Undecodable headers also lower PREFETCH.
+//   - With the default retries, a failing message blocks its sequence for up to 19 minutes. After a crash, the
+//     interrupted keys wait until their claims expire.
+//   - Keys are compared byte for byte. Placeholder texts such as undefined count as no key.
+//   - Each message of a sequence costs a request, and two round trips to Redis or four to a database.
+//   - A replica that freezes or is cut off may still send a message that another has since dead-lettered.
+//   - With DEDUP_MODE=observe or DEDUP_ON_STORE_DOWN=forward, a message can be repeated after later ones.
 package pipeline

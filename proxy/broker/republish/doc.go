@@ -8,4 +8,8 @@
 //
 // Another tool that moves a dead letter back restores neither expiration, user_id nor CC, and the service then also
 // receives the dead letter's headers.
+//
+// A copy that returns to its queue has the queue's name as its routing key. If a team's own consumer gets it, and
+// retries it through a consistent-hash exchange, it can reach another shard, whose inbox does not know its key. Such a
+// consumer must not run beside rabbitonce, and may start again only when the wait queues are empty.
 package republish

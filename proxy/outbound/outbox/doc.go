@@ -39,4 +39,20 @@
 //
 // Rows that are being published count as waiting, and those held back while their queue does not confirm count as
 // later. The counts stop at 1,000 rows that are due, and 1,000 that are not.
+//
+// NOBLOB is safe only if no reader of the binary log, such as Debezium, needs whole rows.
+//
+// The table has these further limits:
+//
+//   - Its key is the column seq, or without that an integer id. On PostgreSQL, a CACHE above 1 on its sequence breaks
+//     the order.
+//   - A NULL payload is published as an empty message. The column error should hold at least 255 characters.
+//   - The rows of a replica that crashes are due again after 15 seconds by default. After SIGTERM, a replica publishes
+//     the remaining rows for at most SHUTDOWN_GRACE.
+//   - If one of an event's queues is full, each retry gives the others a duplicate. If that lasts longer than
+//     DEDUP_RETENTION, their consumers may forget the ID and repeat the work.
+//   - A PostgreSQL transaction that stays open for hours slows publishing down.
+//   - A frozen replica can block an ALTER TABLE, which blocks the service's inserts. A lock timeout in the migration
+//     prevents that.
+//   - On MariaDB and MySQL, due_at must be before 2038.
 package outbox

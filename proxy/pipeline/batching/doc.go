@@ -28,4 +28,6 @@
 //   - If you order by key, a batch has at most one message per ordering key.
 //   - The memory budget does not count a request's JSON. For a message over 512 KiB, allow an extra 1.4 times its size.
 //     A body full of control characters needs 6 times.
+//   - FORWARD_FAIL_TEXT does not apply. An error page with the status 200 is no list, so it makes the batch unknown.
+//   - The brake counts requests, not messages. Sending a refused batch again one by one counts as a deferral.
 package batching

@@ -9,4 +9,13 @@
 //
 // If the queue has x-single-active-consumer, seeing that argument needs the configure permission on the queue. Without
 // it, jobs can start on standby replicas.
+//
+// A replica is identified by its host name and SIDECAR_ADDR, so a container that returns under another host name counts
+// as gone. After 30 seconds another replica tracks its jobs too, even beyond FORWARD_WORK_CONCURRENCY.
+//
+// A message that is sent without a claim cannot become a job. In observe mode that holds for duplicates, and for
+// messages without an ID unless DEDUP_ON_MISSING_ID is hash.
+//
+// If a pause outlasts DEDUP_RETENTION, the record of a finished job expires, and the job can be repeated. After any
+// loss of its record, a duplicate can be sent without Delivery-Outcome-Unknown.
 package longwork
