@@ -5,6 +5,29 @@
  *
  * The successor waits for a replica that has survived. That its patience can end first costs only needless doubt.
  */
+
+/*
+ * Each queue has a list of senders in Redis, with each replica's name and PREFETCH. It outlasts an outage of days. A
+ * replica's canary is an empty script, which Redis forgets in a restart or a failover: see restore.pml. To doubt a
+ * redelivery is to assume that it was sent under a claim that Redis has lost.
+ *
+ * The rules:
+ *
+ *   - A replica is listed before its first request, so that the list has every replica whose claims can be lost. It
+ *     leaves when its shutdown begins, because in a reboot Redis is gone before the last answer, which would cause
+ *     needless doubt. If its canary is missing, it first writes its claims again, or else stays.
+ *   - In a pause or an outage of the service, a replica leaves the list if Redis reports appendfsync everysec.
+ *     Otherwise the returned deliveries would be doubted if Redis stopped first. It sends again only once its new line
+ *     is 3 seconds old. Otherwise a crash could lose that line together with the claims.
+ *   - If a sender's canary stays missing for 10 seconds, a redelivery that is granted at once gets a claim that nobody
+ *     renews. A takeover follows. Otherwise its request would be sent again as new.
+ *   - A sender whose canary exists raises no doubt. Nor does one on a single Redis with appendfsync always. Otherwise
+ *     every kill would make needless dead letters.
+ *   - A replica doubts at most as many deliveries as the dead senders' PREFETCH, and unlists those senders after three
+ *     minutes of consuming. Otherwise a whole backlog could become dead letters.
+ *   - A stopping replica that cannot leave the list returns its deliveries through a wait queue, which removes the
+ *     broker's redelivered flag. Otherwise they would become needless dead letters if Redis stopped first.
+ */
 mtype = { absent, claimed, done };
 
 mtype record = absent, saved_record = absent;

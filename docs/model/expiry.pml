@@ -4,6 +4,21 @@
  *
  * Claims are reduced to a lock, because the main model covers them. Records and tombstones outlast the run.
  */
+
+/*
+ * The rules, which proxy/pipeline/rescue and proxy/pipeline/delivery/tombstone.go follow:
+ *
+ *   - The replica keeps the copy until the broker confirms it, or the record is done. Otherwise an outage of the broker
+ *     would lose work that has begun.
+ *   - Before the dead record of such a message is deleted, the replica writes a note of it to the store: the tombstone.
+ *     Otherwise a late copy would take the ID for new.
+ *   - A copy or a redelivery reads the tombstone after its claim. If it was first seen before the tombstone was
+ *     written, it releases the claim, and publishes the dead letter again. Otherwise a copy that was already on its way
+ *     would restart a dead letter.
+ *
+ * That comparison uses the replicas' clocks. An original that the broker redelivers only after its copy's dead letter
+ * starts anew, as a publisher's duplicate does.
+ */
 #define MESSAGES 4 /* the original, and a copy for each interruption */
 #define ORIGINAL 0
 

@@ -6,6 +6,25 @@
  * Claim, request and record are one step, because the main model covers them. A wait queue may return the message at
  * any time, since only the record keeps it from being sent.
  */
+
+/*
+ * The command runs the operation hasten for each message in a wait queue, and then rejects the message. The broker
+ * returns it to the source queue, as at the end of its wait. Replicas run hasten for the messages that wait in their
+ * processes.
+ *
+ * A record counts deferrals and unknown outcomes, but does not say what came last. So a replica that has chosen a wait
+ * itself marks the message, with a wait ID in its headers: the attempt's number and the time of the first claim.
+ *
+ * The rules:
+ *
+ *   - hasten changes only a waiting record. Otherwise a delayed operation could reopen finished work.
+ *   - A record that counts a deferral or an unknown outcome is hastened only with a wait ID, and the wait after a
+ *     Retry-After or an unknown outcome gets none. Otherwise a request could come before its Retry-After, or during an
+ *     earlier request.
+ *   - The wait ID must match the record's attempt and first claim, because a message can still have the ID of an
+ *     earlier wait.
+ *   - The command rejects the message, and publishes no copy. So killing it can neither lose nor double a message.
+ */
 #define ATTEMPTS 3
 #define COMMANDS 2
 #define NO_MARK 0

@@ -7,6 +7,57 @@
  *
  * A write reaches the store before its replica's listing ends, or never. A rollback does not expire a listing.
  */
+
+/*
+ * After Redis has lost records, a replica that has survived writes again what it knows: its claims, and its recent
+ * successes and unknown outcomes. It must not undo a forget, although a missing key looks the same after both.
+ *
+ * So each replica checks in every 5 seconds, in a list on each primary. Its line there lasts five minutes. The line has
+ * a position, which counts the results that the replica has recorded. The replica also loads an empty script with its
+ * name, which Redis forgets in a restart or a failover: the canary. A loss is proven if the canary is missing, or if
+ * the line is missing or older.
+ *
+ * The rules for writing records again:
+ *
+ *   - After a proven loss or a broken connection, the replica writes the results that came after the surviving
+ *     check-in. Otherwise a failover that loses less than 5 seconds would cause a repeat.
+ *   - If a remembered success is granted as new, the replica checks in, and the success replaces that claim. That
+ *     prevents a repeat before the next check-in, and after a loss on a shard that has no list.
+ *   - Claims and unknown outcomes are written only after a proven loss. Otherwise the replica could bring back what a
+ *     lookup at another replica has settled.
+ *   - A holder that finds its claim missing checks in, and tries once more. Otherwise it would cut its request off, and
+ *     that unknown outcome would pass for a new message.
+ *   - A record replaces an earlier state of the same message, or a claim that took it for new. A success replaces every
+ *     state. So no old unknown outcome hides a success, and no second event is skipped.
+ *   - After a loss, the line has the position 0 and the canary stays missing until all is written. So the loss is
+ *     noticed even if the reply to the check-in is lost.
+ *   - A claim that was granted after a broken connection is repeated after a check-in. After a loss, that waits for the
+ *     line and the canary of each replica that was listed, for at most 10 seconds. Otherwise the first replica that is
+ *     back would send the others' duplicates.
+ *   - After an eviction, nothing waits, and an earlier result is written only in place of its duplicate's claim.
+ *     Otherwise old records would evict newer ones, and a shared Redis would stall the queue. Seeing evictions needs
+ *     the permission +info.
+ *
+ * Before forget deletes such a record, it posts a request in the list that the replicas drop the record from their
+ * memory: a recall. One recall names up to 200 IDs, or a whole queue. The rules for that:
+ *
+ *   - forget deletes only after every listed replica has confirmed the recall. Otherwise the store could be emptied
+ *     before the replicas know of the deletion.
+ *   - A replica whose line may have expired drops all its records. So does one that has missed a recall. Otherwise it
+ *     could write what was deleted while it was cut off.
+ *   - For the same reason, a replica does not remember a record whose reply was on its way during a recall.
+ *   - A recall is posted again unless it is one of the latest two. Otherwise a later recall could stand in for one that
+ *     the store has lost.
+ *   - A recall waits until all have confirmed the one before it, and a replica ignores one that it has applied before.
+ *     Otherwise two forgets at once, or a snapshot between them, would make the replicas drop all records.
+ *
+ * A deleted record can still be written again in these cases:
+ *
+ *   - It was deleted without a recall: by DEL, or by the previous release's forget, which recalls only successes.
+ *   - Redis loses the replica's line just before a forget, and loses the recall too, before the replica checks in.
+ *   - Redis evicts the list while a replica writes its records again, and a whole forget runs in that time.
+ *   - A replica freezes just before it writes, until its line has expired.
+ */
 #ifndef LOSSES
 #define LOSSES 1
 #endif

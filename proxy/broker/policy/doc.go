@@ -8,6 +8,12 @@
 // asked for it, so it must not make anything worse: its absence or failure is no warning, no message waits for it, and it
 // stops no queue that drops messages.
 //
+// The API is looked for by default, because a protection that needs a setting is off where it is needed most. Stopping
+// a queue that drops messages would lose good messages to save failed ones.
+//
+// If the API fails, the process keeps working. It stops a queue only for a policy that it has actually read, because a
+// mere assumption could block a safe queue for ever. The one exception is reject mode before the first reading.
+//
 // A reading includes the exchanges, bindings and queues behind a source queue's dead-letter exchange. [Verdict.Routes]
 // follows a routing key through them, without a request. Where they drop retried messages, a replica closes that [RetryGap].
 //

@@ -43,6 +43,14 @@
 // holds only retries, unless the queue is ordered, or another consumer could take it. Where dead letters may not be kept,
 // rejections pass only after a success.
 //
+// A rejected message is safe to retry, so holding the queue for it is only a convenience. The usual causes are a bad
+// import, resent events and retried dead letters, and holding those would stop good messages for hours. The price is
+// that the brake protects only a quick rollback.
+//
+// Rejections still count as failures. Otherwise one broken replica would reject most of a backlog beside healthy ones,
+// and the only critical alert would stay silent. The store does not remember the success, or a broken release would
+// pass for a working one.
+//
 // It also lets go before a drop (letgo.go), unless a healthy replica takes the waiting messages. Another program counts
 // only where the brake can yield to it:
 //

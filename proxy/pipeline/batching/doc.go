@@ -10,6 +10,16 @@
 //     Its message joins a later batch.
 //  4. Each message records its own result.
 //
+// These rules keep the guarantees for each message. docs/model/batch.pml models them.
+//
+//   - A message is sent only if its claim's deadline covers the whole request, as step 3 says.
+//   - Every lease is checked before the POST, and losing any of them aborts the request. Otherwise a stalled holder and
+//     its successor could both send.
+//   - A message is done only if the answer lists it as done. Otherwise a handler that expects single messages would
+//     lose them.
+//   - An error status for several messages makes every outcome unknown, unless a 413 or Delivery-Action says that
+//     nothing was done. The service may have stopped halfway through the batch, so the repeats must be flagged.
+//
 // A message that has failed, was deferred twice or ever had an unknown outcome is sent alone, so that it cannot make
 // one batch after another fail. All messages are sent alone at the start and after a batch without a success, until a
 // message succeeds. A message that is sent alone takes the plain path, but its request is still a list (transport.go).

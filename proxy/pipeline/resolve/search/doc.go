@@ -9,6 +9,11 @@
 // [Search] makes single requests. [Resolver] applies the rules, and shares its witnesses with the other
 // replicas. Its Run method owns the goroutines, which save the witnesses and test the search while no message is in doubt.
 //
+// A search looks for a mark, because services respell IDs, and one ID can contain another. The mark is one word of
+// fixed length. It is derived from the record's key, so two queues never share it. Services store it, so its formula is
+// permanent. To take any result for "done" would need no mark, but a filter that the service ignores would then lose
+// work.
+//
 // A message in doubt waits for the witness that was the latest success at its first search. Under traffic, an index
 // that has reached that witness has also passed the work in doubt. An older success stands in only once the search has
 // shown one as recent, because a deletion and a lagging index otherwise look alike.
