@@ -7,8 +7,8 @@ import (
 
 // A request has no complete answer if it exceeds FORWARD_TIMEOUT, loses its connection or its lease, gets a 502 or 504,
 // or is cut off at shutdown. The service may have done the work, so the outcome is unknown, not failed. So is that of a
-// late error, and of a success that looks like an error (forward.FalseSuccess). It is logged as a warning, recorded, and
-// counted as an attempt and towards the brake. Then FORWARD_ON_UNKNOWN applies:
+// late error, of a success that looks like an error (forward.FalseSuccess), and by default of a 500. It is logged as a
+// warning, recorded, and counted as an attempt and towards the brake. Then FORWARD_ON_UNKNOWN applies:
 //
 //   - deadletter, the default: dead-letter at once. The record is kept, so no duplicate is POSTed either.
 //   - retry: POST again with Delivery-Outcome-Unknown: true. Past FORWARD_UNKNOWN_MAX, RETRY_MAX_ATTEMPTS or

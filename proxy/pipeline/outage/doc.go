@@ -16,8 +16,8 @@
 //  7. The probe is also sent once after the first answer that names a proxy.
 //
 // Rule 2 makes a proxy's 502 use up an attempt even during an outage, because it looks the same whether the service was
-// already down or this message crashed it. It also keeps a 500 a failure if the service is down afterwards: a database
-// outage causes both, and FORWARD_ON_UNKNOWN=deadletter would otherwise give up on work that was rolled back.
+// already down or this message crashed it. And a 500 that counts as a failure stays one if the service is down
+// afterwards: a database outage causes both, and work that was rolled back would otherwise become a dead letter.
 //
 // Without a health path, the queue can wait for a trial although the service works: for up to 5 minutes after Apache's
 // 503, or in the case of rule 3, in which an ordered queue can stay blocked. A proxy can also answer the probe itself, as
