@@ -18,8 +18,8 @@ import (
 //  3. Otherwise defaultOutcome does, which is the table of statuses.
 //  4. doubtError then makes an error unknown if it came late, or is a page that a proxy also sends after the work.
 //
-// Two checks need more than the status: a success that looks like an error is unknown (falsesuccess.go), and a rejection or
-// redirect is a failure if the health path shows that the login has ended (rejection.go).
+// Two checks need more than the status: a success that looks like an error is unknown (answer_falsesuccess.go), and a rejection or
+// redirect is a failure if the health path shows that the login has ended (health_after_rejection.go).
 
 const (
 	// SlowRequest is the time after which an error probably comes from a time limit, whatever its status.

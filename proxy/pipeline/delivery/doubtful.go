@@ -11,7 +11,7 @@ import (
 	"rabbitonce/proxy/status/cause"
 )
 
-// After a doubtful rejection (forward/doubtful.go), a message is searched for and sent once more, because the error may
+// After a doubtful rejection (forward/answer_doubtful_rejection.go), a message is searched for and sent once more, because the error may
 // pass. After the second in a row, it is searched for and rejected.
 //
 // The copies of a message take turns at its record, so they share the count in a memo. If the memo is lost, the message

@@ -9,7 +9,7 @@ import (
 // Transport carries requests to the service, and is safe for concurrent use. [forward.Client] implements it for HTTP and
 // FastCGI.
 //
-// To add a protocol, allow its scheme in forward/target.go and implement forward/protocol.go.
+// To add a protocol, allow its scheme in forward/request_target.go and implement forward/conn_protocol.go.
 type Transport interface {
 	// Post sends a request, and never repeats it. It calls r.Permit right before it sends, and ends with ctx,
 	// r.Timeout or the loss of r.Lease. The outcome is Unreachable only if at most two bytes were sent, or if the port

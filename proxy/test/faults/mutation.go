@@ -53,7 +53,7 @@ func mutations() []mutation {
 		},
 		{
 			name:  "false success accepted",
-			edits: []edit{{"forward/falsesuccess.go", "return answer.Sign()", "return falsesuccess.None"}},
+			edits: []edit{{"forward/answer_falsesuccess.go", "return answer.Sign()", "return falsesuccess.None"}},
 			kinds: []string{strangerFault}, rules: []check.Rule{check.Lost},
 		},
 		{

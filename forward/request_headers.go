@@ -13,11 +13,11 @@ import (
 // To add a header to the request:
 //
 //  1. Give it a name that begins with Delivery- or RabbitMQ-, which FORWARD_HEADERS cannot set. Add any other name to
-//     whyReserved (customheaders.go).
+//     whyReserved (request_headers_custom.go).
 //  2. Add its value to Request (client.go), and fill that in NewRequest (proxy/pipeline/service/service.go).
 //     The commands check, preview and verify build requests of their own: search for "forward.Request{".
 //  3. Write it in one of the write*Headers functions below, which serve HTTP and FastCGI. A property whose length the
-//     publisher chooses belongs in writeMessageHeaders (messageheaders.go), which drops what does not fit. Pass a
+//     publisher chooses belongs in writeMessageHeaders (request_headers_message.go), which drops what does not fit. Pass a
 //     message's text through encodeValue, because headerWriter checks nothing.
 //  4. A batch has no headers for each message. In forward/batchcodec, add the value to appendEntry
 //     (encode.go), or to newBatchRequest (send.go) if it holds for the whole request.

@@ -12,7 +12,7 @@ import (
 
 // An answer is judged once, and other packages read the Result. answer_meaning.go has the rules for its status and headers,
 // and this file those for its body. An answer that breaks off is Unknown, and a success counts only when the exchange has
-// ended: see answer_rest.go and upload.go.
+// ended: see answer_rest.go and request_upload.go.
 //
 // proxy/pipeline/outage/requests.go says what follows for the message and its queue.
 
