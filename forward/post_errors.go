@@ -9,11 +9,6 @@ import (
 	"syscall"
 )
 
-// unreachable returns the result of a request that failed before it was sent, apart from its knock.
-func (p *post) unreachable(ctx context.Context, err error) Result {
-	return Result{Outcome: Unreachable, Err: p.wrapError(ctx, "before the request was sent", err)}
-}
-
 // wrapSentError is wrapError for a request that was sent, and has no complete answer.
 func (p *post) wrapSentError(ctx context.Context, err error) error {
 	return p.wrapError(ctx, "after the request was sent", inPlainWords(err, "the connection closed without a complete answer"))
