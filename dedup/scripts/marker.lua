@@ -1,4 +1,5 @@
--- Renews a marker, and notes in it if the server has lost what the caller wrote last time. See marker.go, and sql_marker.go for its twin.
+-- Renews a marker, and notes in it if the server has lost what the caller wrote last time.
+-- See dataloss_marker.go, and sql_marker.go for its twin.
 --
 -- KEYS[1]  the marker: "created count lost cause", with times in milliseconds. Later versions may add words.
 -- ARGV     its lifetime; created, count and lost as the caller last saw them, or zeros; 1 if the server has evicted keys since.

@@ -1,4 +1,4 @@
--- Keeps the list of the replicas that may have requests in flight for one queue. See senders.go.
+-- Keeps the list of the replicas that may have requests in flight for one queue. See dataloss_senders.go.
 --
 -- KEYS[1]  a line for each replica: its name, and how many deliveries it can have sent without acking them
 -- ARGV     the key's lifetime; the line to add, or ''; the names to remove

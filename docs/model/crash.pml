@@ -1,5 +1,6 @@
 /*
- * Redis and a replica die together: dedup/senders.go and dedup/doubt.go. A replica (0) sends one message. A successor (1) gets
+ * Redis and a replica die together: dedup/dataloss_senders.go and dedup/dataloss_senders_redelivery.go.
+ * A replica (0) sends one message. A successor (1) gets
  * its redelivery. Redis loses any number of its newest writes, but not the replica's listing, which is older than that.
  * During a pause the replica rests: it leaves the list, and sends again only once its new listing is saved.
  *

@@ -1,6 +1,7 @@
 /*
  * A replica (0) that writes a lost record again, a peer (1) that gets the duplicate, and an operator who forgets the record:
- * dedup/restore.go, dedup/checkin.go, dedup/recall.go and dedup/scripts/checkin.lua. There is one ID. Its record is KIND: a
+ * dedup/dataloss_restore.go, dedup/dataloss_restore_checkin.go, dedup/dataloss_restore_recall.go and
+ * dedup/scripts/checkin.lua. There is one ID. Its record is KIND: a
  * success, an unknown outcome, or the claim of a running request. A replica that is cut off is one that takes no step.
  *
  * To keep the search short, a configuration has either the peer, or with OPERATOR the operator and the end of listings.

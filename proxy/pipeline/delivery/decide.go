@@ -67,7 +67,7 @@ type rules struct {
 	rejections   int  // doubtful rejections in a row: see doubtful.go
 
 	missesSearch bool  // see searchoff.go
-	inDoubt      bool  // the message remembers an unknown outcome: see lostrecord.go
+	inDoubt      bool  // the message remembers an unknown outcome: see dataloss_record.go
 	cause        Cause // how Outages has explained the answer
 }
 

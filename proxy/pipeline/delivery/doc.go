@@ -18,7 +18,8 @@
 //   - searchoff.go: a redrive after the search is turned off.
 //   - interrupted.go: a shutdown, a pause or a lost session.
 //   - memo.go: what the store keeps of a message besides its record.
-//   - tombstone.go and lostrecord.go: a copy whose record is gone.
+//   - tombstone.go and dataloss_record.go: a copy whose record is gone.
+//   - dataloss_claim.go: a redelivery whose claim Redis may have lost.
 //   - outages.go and extra_attempt.go: a service that is down behind a proxy.
 //   - unclaimed.go: a request without a claim.
 //   - reply.go: a message whose caller waits for the answer.

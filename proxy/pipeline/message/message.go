@@ -67,7 +67,7 @@ type Message struct {
 	Lookups       int          // counts the inconclusive lookups
 	Request       Request      // the latest POST
 	Counted       bool         // the message was claimed or counted as a duplicate, and is not counted again
-	WasGranted    bool         // this delivery has had a claim, so no earlier one is lost: see delivery/lostclaim.go
+	WasGranted    bool         // this delivery has had a claim, so no earlier one is lost: see delivery/dataloss_claim.go
 	SeenBefore    bool         // the delivery is a redelivery, a copy from a wait queue or a redrive
 	InDoubt       bool         // a request had an unknown outcome; known even if the record is lost
 	Alone         bool         // the message must not join a batch

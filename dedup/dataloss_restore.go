@@ -17,12 +17,12 @@ const restoreLease = 5 * time.Minute
 // outcomes. It must never write a record that an operator has deleted, and a missing key does not show which of the two has
 // happened. So it follows these rules, which docs/model/restore.pml checks:
 //
-//   - It checks in with each renewal of the markers, and knows records only while it is listed (checkin.go). Forget waits
-//     until every listed replica has dropped the record (recall.go).
+//   - It checks in with each renewal of the markers, and knows records only while it is listed (dataloss_restore_checkin.go).
+//     Forget waits until every listed replica has dropped the record (dataloss_restore_recall.go).
 //   - It writes a record only where Redis knows less: see outranks.
 //   - Only Forget deletes a success, so one that is missing is lost. Any other record can have ended at another replica, and
 //     is written only after a proven loss.
-//   - After a loss, no claim counts until the other replicas have written their records too (recheck.go).
+//   - After a loss, no claim counts until the other replicas have written their records too (dataloss_restore_await.go).
 //   - After an eviction it writes a record only when its duplicate arrives. On a full server, each further write would evict
 //     another record.
 //
@@ -31,7 +31,7 @@ const restoreLease = 5 * time.Minute
 // remembers of a queue when Forget deletes more than maxRecalledKeys of its successes at once, or a selection of
 // several pages.
 //
-// What a replica knew that has died with Redis, nobody can write again. senders.go covers its claims.
+// What a replica knew that has died with Redis, nobody can write again. dataloss_senders.go covers its claims.
 //
 // A database gets no restorer. It may be restored together with the service's work, whose replay must not be skipped.
 type restorer struct {

@@ -27,7 +27,7 @@ const (
 // process is left to write its claims again, and only the broker's redelivered flag remains of them. The list shows when that
 // flag must be believed: see [Senders.Doubt]. docs/model/crash.pml checks the rules.
 //
-// A replica is listed before its first request, and leaves as soon as it starts no further one (see also rest.go).
+// A replica is listed before its first request, and leaves as soon as it starts no further one (see also dataloss_senders_idle.go).
 // Redis loses only its newest writes, so a list without a replica comes with all of that replica's claims. The check-ins cannot
 // serve as this list. They belong to no queue, and must expire within minutes, whereas a host can be down for days.
 //

@@ -17,7 +17,7 @@ const markerLifetime = 7 * 24 * time.Hour
 //
 // Each primary has a marker key with a counter, which every replica raises and remembers. A replica that finds the key
 // gone or the counter lower writes the loss into the key, where other and later processes read it. With Redis, a claim
-// also depends on the check-in that follows each renewal: see restore.go.
+// also depends on the check-in that follows each renewal: see dataloss_restore.go.
 //
 // A constant key would not do in place of the counter: a snapshot restores that key, but not the records written after the
 // snapshot. docs/5-reference/stores.md has the limits. Beyond those, a failover that loses less than the last 5 seconds
@@ -154,4 +154,10 @@ func (h *markerHistory) renewLocked(key string, write func(lastSeen markerValue)
 	written.expires = sentAt.Add(markerLifetime)
 	h.seen[key] = written
 	return nil
+}
+
+// HasMarkers reports whether replicas keep a [Marker] in this kind of store. Only then does a missing one mean anything.
+func (s *Store) HasMarkers() bool {
+	_, hasMarkers := s.backend.(markerBackend)
+	return hasMarkers
 }
