@@ -15,7 +15,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"gopkg.in/yaml.v3"
 
-	"rabbitonce/dedup/advice"
 	"rabbitonce/proxy/admin/retrynow"
 	"rabbitonce/proxy/deadletters/letter"
 	"rabbitonce/proxy/deadletters/reader"
@@ -23,6 +22,7 @@ import (
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/records/inspect"
 	statuspkg "rabbitonce/proxy/status"
+	"rabbitonce/proxy/status/advice"
 	"rabbitonce/proxy/status/backlog"
 	"rabbitonce/proxy/status/sharedid"
 	"rabbitonce/proxy/status/symptom"

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 
 	"rabbitonce/dedup"
-	"rabbitonce/dedup/advice"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
@@ -18,6 +17,7 @@ import (
 	"rabbitonce/proxy/pipeline/ordering"
 	"rabbitonce/proxy/pipeline/resolve"
 	"rabbitonce/proxy/pipeline/resolve/search"
+	"rabbitonce/proxy/status/advice"
 )
 
 // listFeatures lists the parts that have goroutines and a status of their own.

@@ -3,8 +3,8 @@ package status
 import (
 	"time"
 
-	"rabbitonce/dedup/advice"
 	"rabbitonce/proxy/broker/policy"
+	"rabbitonce/proxy/status/advice"
 	"rabbitonce/proxy/status/backlog"
 	"rabbitonce/proxy/status/drops"
 	"rabbitonce/proxy/status/failure"

@@ -3,10 +3,10 @@ package consumer
 import (
 	"log/slog"
 
-	"rabbitonce/dedup/advice"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/pipeline/message"
+	"rabbitonce/proxy/status/advice"
 )
 
 // Advisor learns in DEDUP_MODE=observe where the messages carry their IDs. A nil Advisor does nothing.

@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/dedup/advice"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/pipeline/message"
 	"rabbitonce/proxy/pipeline/retry"
 	"rabbitonce/proxy/pipeline/telemetry"
+	"rabbitonce/proxy/status/advice"
 	"rabbitonce/proxy/status/failure"
 	"rabbitonce/proxy/status/hint"
 )

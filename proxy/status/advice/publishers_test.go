@@ -370,7 +370,7 @@ func TestMessageIDsPageRecommendsWhatIsTested(t *testing.T) {
 // of docs/5-reference/message-ids.md.
 func documentedSettings(t *testing.T) map[string][]string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/5-reference/message-ids.md")
+	page, err := os.ReadFile("../../../docs/5-reference/message-ids.md")
 	if err != nil {
 		t.Fatal(err)
 	}
