@@ -40,7 +40,7 @@ func (t *throttle) movableLocked() (movable []*list.Element) {
 	return movable
 }
 
-// passesOverLocked reports whether the next slot goes to the newest waiter. If the oldest cannot move, it keeps its turns.
+// passesOverLocked reports whether the next slot goes to the newest waiter. If the oldest cannot move, it keeps its trials.
 func (t *throttle) passesOverLocked() bool {
 	return t.brake.InForce() == brake.All && t.oldestLocked().candidate.IsMovable()
 }

@@ -16,7 +16,7 @@ const (
 	rampGain     = 3                      // slots added by each success
 	maxDoublings = 30                     // keeps the doubled number within an int
 
-	// maxOvertakes ends the turn of the newest waiters if none of them begins a pause, as duplicates and 429 do not.
+	// maxOvertakes ends the precedence of the newest waiters if none of them begins a pause, as duplicates and 429 do not.
 	maxOvertakes = 16
 
 	// maxSlotWait limits the wait for a slot under the brake. It is checked after each wait of the brake, so up to

@@ -16,7 +16,7 @@ func (w *wiring) newDropWatch() *drops.Watch {
 	return drops.NewWatch(drops.Options{
 		Retention:     func() policy.Retention { return w.guard.Verdict().Retention },
 		IsHeld:        w.leavesMessagesWaiting,
-		GivesTurns:    func() bool { return !w.takesNoMessage() },
+		GivesTrials:   func() bool { return !w.takesNoMessage() },
 		HasDeliveries: func() bool { return w.waits.Count() > 0 },
 		PeerTakesOver: w.peerTakesOver,
 	})

@@ -74,15 +74,15 @@ func (q *Queue) RecentFailures() []status.RecentFailure {
 	failures := q.source.Telemetry.Failures.List()
 
 	// The brake may delay a retry beyond the time at which it is due.
-	nextTurn := q.loop.Limiter.Brake.State().NextRetry.UTC()
+	nextTrial := q.loop.Limiter.Brake.State().NextRetry.UTC()
 	for i, failure := range failures {
 		if failure.Next == nil {
 			continue
 		}
 
 		nextAttempt := q.loop.Limiter.NextAttempt(*failure.Next)
-		if failure.Failure.Braked && nextTurn.After(nextAttempt) {
-			nextAttempt = nextTurn
+		if failure.Failure.Braked && nextTrial.After(nextAttempt) {
+			nextAttempt = nextTrial
 		}
 		failures[i].Next = &nextAttempt
 	}

@@ -6,7 +6,7 @@ const (
 	// freeAttempts are not held with the retries, so that a good message that fails once is not delayed.
 	freeAttempts = 2
 
-	// A good message cannot be told from the bad ones that wait for the same turns. So age admits a retry too: up to the
+	// A good message cannot be told from the bad ones that wait for the same trials. So age admits a retry too: up to the
 	// third attempt at firstHoldLimit, and another attempt after each laterHoldLimit.
 	firstHoldLimit = 5 * time.Minute
 	laterHoldLimit = 2 * time.Hour
@@ -35,7 +35,7 @@ func (a Attempt) isRetry() bool {
 	return a.Number > freeAttempts || a.InDoubt || a.Last
 }
 
-// isOverdue reports whether a retry is old enough to be sent without a turn. A last attempt always needs a turn.
+// isOverdue reports whether a retry is old enough to be sent without a trial. A last attempt always needs a trial.
 func (a Attempt) isOverdue() bool {
 	afterThird := a.Number - (freeAttempts + 1)
 	limit := max(firstHoldLimit, time.Duration(afterThird)*laterHoldLimit)

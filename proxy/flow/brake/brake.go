@@ -47,11 +47,11 @@ type Brake struct {
 
 	trusted atomic.Bool // the service has taken a request since it was last deployed, as far as the replica can tell
 
-	mu        sync.Mutex
-	proven    bool // a message has succeeded since the process started
-	turnTaken bool // a retry has the turn
-	limits    limits
-	whileOn   func(since time.Time) // may be nil
+	mu         sync.Mutex
+	proven     bool // a message has succeeded since the process started
+	trialTaken bool // a retry has the trial
+	limits     limits
+	whileOn    func(since time.Time) // may be nil
 	streak
 }
 
@@ -69,7 +69,7 @@ type streak struct {
 
 	level      Level
 	since      time.Time
-	retryPause pause // no retry has a turn during it
+	retryPause pause // no retry has a trial during it
 	fullPause  pause // no message is tried during it
 	newestNext bool
 	holdsUntil time.Time // rejections do not pass earlier
@@ -102,7 +102,7 @@ type State struct {
 	Holding bool
 
 	// NewestNext says that the newest waiting message is tried next, because it may lie beyond a run of bad messages.
-	// It takes turns with the oldest.
+	// It alternates with the oldest.
 	NewestNext bool
 }
 
@@ -145,7 +145,7 @@ func (b *Brake) isHoldingLocked() bool {
 		return false
 	}
 
-	retriesWait := b.turnTaken || time.Since(b.expectedAt) < returnSlack
+	retriesWait := b.trialTaken || time.Since(b.expectedAt) < returnSlack
 	queueWaits := b.level == All && time.Since(b.fullPause.until) < returnSlack
 	return retriesWait || queueWaits
 }

@@ -88,21 +88,21 @@ func TestWhichAttemptsPassAPause(t *testing.T) {
 	}
 }
 
-func TestOnlyAFailureUsesUpTheTurn(t *testing.T) {
+func TestOnlyAFailureUsesUpTheTrial(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := afterFailures(3, first, failed)
 		time.Sleep(LongestPause)
 
-		turn, _ := b.Admit(third)
+		trial, _ := b.Admit(third)
 		_, admitted := b.Admit(third)
-		must.Equal(t, "admitted beside the turn", false, admitted)
+		must.Equal(t, "admitted beside the trial", false, admitted)
 
-		turn.Release()
-		turn, admitted = b.Admit(third)
-		must.Equal(t, "admitted after an unused turn", true, admitted)
+		trial.Release()
+		trial, admitted = b.Admit(third)
+		must.Equal(t, "admitted after an unused trial", true, admitted)
 
 		b.RecordFailure(third, failed)
-		turn.Release()
+		trial.Release()
 		_, admitted = b.Admit(third)
 		must.Equal(t, "admitted after a failure", false, admitted)
 	})

@@ -2,7 +2,7 @@
 //
 // Failures alone cannot tell a broken service from a run of bad messages. So the brake holds as little as it can:
 //
-//  1. After too many failures in a row it holds retries, which are what leads to dead letters. One retry has a turn
+//  1. After too many failures in a row it holds retries, which are what leads to dead letters. One retry has a trial
 //     after each pause. New messages pass at full speed, and show whether the service works.
 //  2. After too many costly failures it holds all messages, and one is tried after each pause.
 //
@@ -20,7 +20,7 @@
 //
 // # Passing over bad messages
 //
-// While all messages are held, they move to the back of the queue, so that a good one behind them gets a turn. Nothing
+// While all messages are held, they move to the back of the queue, so that a good one behind them gets a trial. Nothing
 // is passed over with batches, ORDERING, DEDUP_MODE=observe or DEDUP_ON_MISSING_ID=forward. The same holds near a length
 // limit, because a full queue would not take the messages back. Each bad message then costs a pause.
 //

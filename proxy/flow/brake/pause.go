@@ -12,7 +12,7 @@ const (
 	LongestPause = 5 * time.Minute
 )
 
-// pause is the growing time between two turns.
+// pause is the growing time between two trials.
 type pause struct {
 	until   time.Time
 	lengths wait.Backoff

@@ -100,7 +100,7 @@ func NewSource(opts SourceOptions, newOrder func(*Source) Order) *Source {
 func (q *Source) Open(ctx context.Context) (*session.Session, error) {
 	q.opened = nil
 
-	fetchSingly, err := q.Brake.awaitTurn(ctx)
+	fetchSingly, err := q.Brake.awaitTrial(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -135,9 +135,9 @@ func (w *BrakeWatch) isYieldDue() bool {
 	return hasLasted && time.Until(state.NextRetry) >= minYieldTime
 }
 
-// awaitTurn makes a replica that yields wait until the brake's pause ends, or no other consumer works. It reports
+// awaitTrial makes a replica that yields wait until the brake's pause ends, or no other consumer works. It reports
 // whether the next session is to fetch one message at a time, and fails only if ctx ends.
-func (w *BrakeWatch) awaitTurn(ctx context.Context) (fetchSingly bool, err error) {
+func (w *BrakeWatch) awaitTrial(ctx context.Context) (fetchSingly bool, err error) {
 	for w.IsYielding() && w.peers.working {
 		// Only a new session clears a pause or an outage from the status, so that session must not wait.
 		pauseLeft := time.Until(w.brake.State().NextRetry)

@@ -44,7 +44,7 @@ type Attempt struct {
 	notDoneUnder *dedup.Record // of the claim under which a provisional resolver answered "never done", or nil
 
 	// The admission of the request:
-	brakeTurn     brake.Turn
+	brakeTrial    brake.Trial
 	repeatAfter   int                   // the unknown outcomes with which the attempt has entered Deliverer.repeats
 	passedOutages bool                  // Outages has admitted the request
 	preparation   func(context.Context) // what must precede the request: see prepare.go
@@ -199,7 +199,7 @@ func (a *Attempt) rules() rules {
 
 // releaseSlots lets another message start. Call it before anything that may block without a request in flight.
 func (a *Attempt) releaseSlots() {
-	a.brakeTurn.Release()
+	a.brakeTrial.Release()
 	if a.repeatAfter > 0 {
 		a.deliverer.repeats.leave(a.repeatAfter)
 		a.repeatAfter = 0

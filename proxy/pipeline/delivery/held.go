@@ -22,7 +22,7 @@ var (
 // checkHeld fails with errRetryHeld or errBudgetSpent if the attempt is a retry that must wait. The record already
 // counts this attempt.
 func (a *Attempt) checkHeld(record dedup.Record, age time.Duration) error {
-	if a.brakeTurn.IsHeld() { // the attempt has claimed again
+	if a.brakeTrial.IsHeld() { // the attempt has claimed again
 		return nil
 	}
 
@@ -31,12 +31,12 @@ func (a *Attempt) checkHeld(record dedup.Record, age time.Duration) error {
 		return errBudgetSpent
 	}
 
-	turn, admitted := a.deliverer.Limiter.Brake.Admit(a.ForBrake)
+	trial, admitted := a.deliverer.Limiter.Brake.Admit(a.ForBrake)
 	if !admitted {
 		return errRetryHeld
 	}
 
-	a.brakeTurn = turn
+	a.brakeTrial = trial
 	return nil
 }
 

@@ -86,7 +86,7 @@ func (t trial) isRunning() bool {
 func (t trial) IsHolding() bool { return t.isRunning() && t.Holder.IsHolding() }
 
 // HoldForBrake is [Waits.Hold] for a retry that the brake holds. After `retry-now`, the retry first stays here for the
-// result of the request that has the brake's turn. That command brings all retries at once, and they would otherwise
+// result of the request that has the brake's trial. That command brings all retries at once, and they would otherwise
 // be back in wait queues when the request succeeds.
 func (w *Waits) HoldForBrake(drainCtx context.Context, m *message.Message, holder Holder, holds *brake.Brake) message.Next {
 	afterRetryNow := trial{Holder: holder, hastener: w.Hastener, holds: holds}

@@ -21,8 +21,8 @@ type Options struct {
 	Retention func() policy.Retention
 	// IsHeld reports whether this replica leaves the queue's messages waiting.
 	IsHeld func() bool
-	// GivesTurns reports whether single messages still pass, as under the brake.
-	GivesTurns func() bool
+	// GivesTrials reports whether single messages still pass, as under the brake.
+	GivesTrials func() bool
 	// HasDeliveries reports whether messages wait in this replica, where no count shows them.
 	HasDeliveries func() bool
 	// PeerTakesOver reports whether another replica is known to take them. It may ask the store.
@@ -90,7 +90,7 @@ func (w *Watch) Report() Report {
 // NoteCount takes a count of the broker, also outside a stop.
 func (w *Watch) NoteCount(ready, consumers int) {
 	retention := w.opts.Retention()
-	givesTurns := w.opts.GivesTurns()
+	givesTrials := w.opts.GivesTrials()
 	isFull := func(ready int) bool { return retention.Length != nil && int64(ready) >= *retention.Length }
 
 	w.mu.Lock()
@@ -107,7 +107,7 @@ func (w *Watch) NoteCount(ready, consumers int) {
 	s.filled = s.filled || hasFilled
 
 	// A queue that runs empty may have lost its messages, unless they were being taken, and long before their TTL.
-	wereTaken := givesTurns && retention.TTL != nil && s.longestWait() < *retention.TTL/2
+	wereTaken := givesTrials && retention.TTL != nil && s.longestWait() < *retention.TTL/2
 	s.hadMessages = ready > 0 || s.hadMessages && !wereTaken
 
 	if !s.hadMessages {
