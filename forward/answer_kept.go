@@ -43,7 +43,7 @@ func (c *Config) AllowsContent() bool {
 }
 
 // keepHTTPAnswer reads the body after start, which has decided the outcome. It returns the whole answer, and all of the
-// body that has been read. A caller waits for this answer, so even a settled success has until the deadline.
+// body that has been read. A caller waits for this answer, so even a decided success has until the deadline.
 func (p *post) keepHTTPAnswer(response *http.Response, rest io.Reader, start []byte) (kept *Answer, read []byte) {
 	kept = &Answer{Status: response.StatusCode, Header: response.Header}
 

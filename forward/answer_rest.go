@@ -17,7 +17,7 @@ import (
 // The cost is a flagged repeat if a handler commits, streams and then throws. Letting that success stand would lose the
 // work of a handler that throws before its commit, which looks the same.
 
-// maxLinger is how long a settled success waits for its rest. A reply waits for its body until FORWARD_TIMEOUT.
+// maxLinger is how long a decided success waits for its rest. A reply waits for its body until FORWARD_TIMEOUT.
 const maxLinger = 2 * time.Second
 
 // maxFatalReport is how much is kept of a late fatal error. That is more than an excerpt, so that the cut splits no
@@ -37,8 +37,8 @@ func (p *post) finishSuccess(conn *conn, response *http.Response, body *bodyRead
 		return nil
 	}
 
-	isSettled := p.isSettled(response, start, result.Outcome)
-	if isSettled {
+	isDecided := p.handlerHasDecided(response, start, result.Outcome)
+	if isDecided {
 		linger := time.AfterFunc(maxLinger, conn.interruptReads)
 		defer func() {
 			if hasFired := !linger.Stop(); hasFired { // the interruption could hit the next request
@@ -53,7 +53,7 @@ func (p *post) finishSuccess(conn *conn, response *http.Response, body *bodyRead
 
 	found := p.scanForFailText(response.StatusCode, response.Header, whole)
 	_, err := io.Copy(io.Discard, whole)
-	if err != nil && !isSettled {
+	if err != nil && !isDecided {
 		return err
 	}
 
@@ -101,9 +101,9 @@ func (p *post) unfinishedAnswer(err error) error {
 	return unfinishedError{error: err, hint: hint}
 }
 
-// isSettled reports whether the start of a success shows that the handler has decided, so that the success stands even
+// handlerHasDecided reports whether the start of a success shows the handler's decision, so that the success stands even
 // if its rest never comes. A streamed 2xx does not: a server sends that status with the handler's first output.
-func (p *post) isSettled(response *http.Response, start []byte, outcome Outcome) bool {
+func (p *post) handlerHasDecided(response *http.Response, start []byte, outcome Outcome) bool {
 	isComposed := response.ContentLength >= 0 // the handler knew the whole answer
 	isChosen := outcome == Accepted || !is2xx(response.StatusCode)
 	return isComposed || isChosen || p.client.hasDoneText(response.Header, start)

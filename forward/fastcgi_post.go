@@ -60,7 +60,7 @@ func (fastCGI) readsAfterAnswer() bool { return false }
 // readAnswer reads and classifies the script's answer. PHP's errors go into the excerpt of a failure, and otherwise
 // into the log. A FastCGI connection is never reusable.
 //
-// Every answer is read to its end record, and none is settled before: PHP reports a fatal error last.
+// Every answer is read to its end record, and none is decided before: PHP reports a fatal error last.
 func (fastCGI) readAnswer(ctx context.Context, p *post, conn *conn) (result Result, reusable bool) {
 	conn.readLimit = math.MaxInt // ReadAnswer has its own limits
 

@@ -47,7 +47,7 @@ func inferDeclaration(queue, queueType string, compare func(Declaration) error) 
 		err := compare(guess)
 		difference, differs := ParseDifference(err)
 
-		if isCut(err) {
+		if isTruncatedRefusal(err) {
 			difference, differs = guess.revealText(differingProperty(err), queue, compare)
 			err = fmt.Errorf("%w (%w)", err, ErrAnswerCut)
 		}
@@ -187,8 +187,8 @@ func differingProperty(err error) string {
 	return match[1]
 }
 
-// isCut reports whether err is a refusal of a declaration whose end the broker has replaced by three dots.
-func isCut(err error) bool {
+// isTruncatedRefusal reports whether err is a refusal of a declaration whose end the broker has replaced by three dots.
+func isTruncatedRefusal(err error) bool {
 	reply, ok := errors.AsType[*AMQPError](err)
 	return ok && strings.HasSuffix(reply.Reason, "...") && differingProperty(err) != ""
 }

@@ -81,7 +81,7 @@ func (c *connection) publish(ctx context.Context, m *Message, interrupted <-chan
 		}
 		if failure != nil && failure.Reason == Nacked {
 			if m.Exchange == config.DefaultExchange {
-				c.amqp.Watchdog.SetWitness(m.Key)
+				c.amqp.Watchdog.SetQueueToCount(m.Key)
 			}
 			c.amqp.Watchdog.NoteRefusal()
 		}

@@ -34,13 +34,13 @@ func WireName(exchange string) string {
 
 // Publisher keeps one connection to the broker. It is safe for concurrent use.
 type Publisher struct {
-	broker     *broker.Broker
-	requesters requesterProbe
-	timeout    time.Duration
-	witness    string // a consumed queue, for the watchdog; "" if there is none
-	log        *slog.Logger
-	dependency *flow.Dependency
-	state      atomic.Pointer[state] // only Run replaces it
+	broker       *broker.Broker
+	requesters   requesterProbe
+	timeout      time.Duration
+	queueToCount string // a consumed queue, for the watchdog; "" if there is none
+	log          *slog.Logger
+	dependency   *flow.Dependency
+	state        atomic.Pointer[state] // only Run replaces it
 }
 
 // state is an immutable snapshot of the publisher's connection.
@@ -66,7 +66,7 @@ func New(cfg *config.Config, registry prometheus.Registerer, log *slog.Logger) *
 	}
 
 	if len(cfg.QueueNames) > 0 {
-		p.witness = cfg.QueueNames[0]
+		p.queueToCount = cfg.QueueNames[0]
 	}
 
 	p.state.Store(&state{
@@ -112,8 +112,8 @@ func (p *Publisher) serve(ctx context.Context, dialed *publish.Conn) {
 	conn := newConnection(dialed, p.timeout)
 	defer conn.wait()
 
-	if p.witness != "" {
-		dialed.Watchdog.SetWitness(p.witness)
+	if p.queueToCount != "" {
+		dialed.Watchdog.SetQueueToCount(p.queueToCount)
 	}
 
 	stop := context.AfterFunc(ctx, dialed.Disconnect)

@@ -59,22 +59,22 @@ func (c *Conn) leaveNode(b *broker.Broker, purpose broker.Purpose, log *slog.Log
 	}
 }
 
-// mayBeCutOff reports whether the stall can be the node's fault. A node that refuses messages, but counts the witness
+// mayBeCutOff reports whether the stall can be the node's fault. A node that refuses messages, but counts the named
 // queue, is in contact with its cluster: the refusals come from a full queue.
 func (c *Conn) mayBeCutOff() bool {
 	if c.Watchdog.missedConfirm.Load() {
 		return true
 	}
 
-	witness := c.Watchdog.witness.Load()
-	if witness == nil {
+	queue := c.Watchdog.queueToCount.Load()
+	if queue == nil {
 		return false
 	}
 
 	ctx, cancel := context.WithTimeout(context.Background(), broker.FailoverTimeout)
 	defer cancel()
 
-	ready, consumers, err := broker.CountQueueContext(ctx, c.Connection, *witness)
+	ready, consumers, err := broker.CountQueueContext(ctx, c.Connection, *queue)
 	if err != nil {
 		return broker.IsQueueDown(err) || ctx.Err() != nil
 	}

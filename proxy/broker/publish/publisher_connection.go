@@ -117,7 +117,7 @@ func (c *connection) noteResult(queue string, err error) {
 	case err == nil:
 		c.watchdog.NoteConfirm()
 	case errors.Is(err, ErrNacked), broker.IsQueueDown(err):
-		c.watchdog.SetWitness(queue)
+		c.watchdog.SetQueueToCount(queue)
 		c.watchdog.NoteRefusal()
 	}
 }

@@ -29,7 +29,7 @@ type Watchdog struct {
 	alarm   *Alarm
 	onStall func()
 
-	witness atomic.Pointer[string] // see SetWitness; may be nil
+	queueToCount atomic.Pointer[string] // see SetQueueToCount; may be nil
 
 	// A confirm resets these.
 	firstRefusal  atomic.Pointer[time.Time]
@@ -60,8 +60,8 @@ func (w *Watchdog) NoteMissingConfirm() {
 	w.expectConfirmWithin(stallTimeout)
 }
 
-// SetWitness names a queue that has messages or consumers if a full queue causes the refusals: at best that queue.
-func (w *Watchdog) SetWitness(queue string) { w.witness.Store(&queue) }
+// SetQueueToCount names a queue that has messages or consumers if a full queue causes the refusals: at best that queue.
+func (w *Watchdog) SetQueueToCount(queue string) { w.queueToCount.Store(&queue) }
 
 // NoteRefusal notes that a message was nacked or found its queue down. Only refusals that go on raise a suspicion:
 // the broker has answered, so silence afterwards may just mean that nothing is published.

@@ -3,10 +3,10 @@ package backlog
 import "time"
 
 const (
-	// strangerAfter outlasts a deploy, in which the broker's count and the list of replicas can disagree.
-	strangerAfter = 3 * time.Minute
-	// strangerGoneAfter outlasts the row of a killed replica, which explains a consumer too many until it falls silent.
-	strangerGoneAfter = 3 * RoundInterval
+	// otherConsumerDelay outlasts a deploy, in which the broker's count and the list of replicas can disagree.
+	otherConsumerDelay = 3 * time.Minute
+	// otherConsumerGoneDelay outlasts the row of a killed replica, which explains a consumer too many until it falls silent.
+	otherConsumerGoneDelay = 3 * RoundInterval
 )
 
 // strangers finds the lasting consumers that are no replicas.
@@ -24,7 +24,7 @@ func (s *strangers) judge(peers Peers) {
 	}
 
 	if count <= 0 {
-		if s.reported == 0 || time.Since(s.seenAt) >= strangerGoneAfter {
+		if s.reported == 0 || time.Since(s.seenAt) >= otherConsumerGoneDelay {
 			*s = strangers{}
 		}
 		return
@@ -34,7 +34,7 @@ func (s *strangers) judge(peers Peers) {
 	if s.since.IsZero() {
 		s.since = s.seenAt
 	}
-	if time.Since(s.since) >= strangerAfter && count > peers.Lingering {
+	if time.Since(s.since) >= otherConsumerDelay && count > peers.Lingering {
 		s.reported = count - peers.Lingering
 	}
 }

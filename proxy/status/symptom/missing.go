@@ -106,8 +106,8 @@ func (l *ledger) measureMissing() (lateness time.Duration, missing int) {
 	return lateness, missing
 }
 
-// Excuse notes that the messages parked so far need not come back.
-func (q *Queue) Excuse() {
+// StopAwaitingRetries notes that the messages parked so far need not come back.
+func (q *Queue) StopAwaitingRetries() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
