@@ -9,6 +9,7 @@ import (
 	"sync"
 	"unicode"
 
+	"rabbitonce/forward/errorpage"
 	"rabbitonce/forward/internal/readable"
 	"rabbitonce/forward/internal/secret"
 	"rabbitonce/forward/proxies"
@@ -30,10 +31,10 @@ func (p *post) errorExcerpt(text []byte, origin Origin) []byte {
 		return p.excerpt(text)
 	}
 
-	if readable.IsTraceback(text) { // its end is kept, and that cut could split a secret
+	if errorpage.IsTraceback(text) { // its end is kept, and that cut could split a secret
 		text = p.withoutSecrets(text, len(text))
 	}
-	return p.excerpt(readable.Condense(p.withShortStrings(text), maxExcerpt))
+	return p.excerpt(errorpage.Condense(p.withShortStrings(text), maxExcerpt))
 }
 
 // withShortStrings brings the end of an application's long JSON answer into the excerpt. An ERP, for example, sends its
@@ -43,7 +44,7 @@ func (p *post) withShortStrings(text []byte) []byte {
 		return text
 	}
 
-	short := readable.ShortenStrings(p.withoutSecrets(text, len(text)), maxExcerpt) // a cut could split a secret
+	short := errorpage.ShortenStrings(p.withoutSecrets(text, len(text)), maxExcerpt) // a cut could split a secret
 
 	callsApplication := p.client.config.LookupText != "" || p.client.config.Template != nil
 	if len(short) > maxExcerpt && !callsApplication {
@@ -99,7 +100,7 @@ func (r Result) Response() []byte {
 
 // pageText returns Result.PageText for a body in UTF-8.
 func (p *post) pageText(body []byte) string {
-	page, isPage := readable.ParsePage(body[:min(len(body), maxAnswerBody)])
+	page, isPage := errorpage.ParsePage(body[:min(len(body), maxAnswerBody)])
 	excerptSuffices := len(body) <= maxExcerpt && !page.MarksError && !p.request.Diagnose
 	if !isPage || excerptSuffices {
 		return ""
@@ -160,7 +161,7 @@ func (c *Client) quote(answer proxies.Answer) string {
 
 	if proxies.IsStockPage(text) {
 		text = nil
-	} else if page, isPage := readable.ParsePage(text[:min(len(text), maxAnswerBody)]); isPage {
+	} else if page, isPage := errorpage.ParsePage(text[:min(len(text), maxAnswerBody)]); isPage {
 		text = []byte(page.Text)
 	}
 

@@ -25,12 +25,3 @@ func FuzzEscape(f *testing.F) {
 		}
 	})
 }
-
-func TestFirstLine(t *testing.T) {
-	long := strings.Repeat("a", 199)
-	for response, want := range map[string]string{"": "", "\n a\r\nb": "a", "{\n  \"a\": 1\n}": `{ "a": 1 }`, long + "ä": long + "?..."} {
-		if got := FirstLine(response); got != want {
-			t.Errorf("%q: %q, want %q", response, got, want)
-		}
-	}
-}

@@ -35,34 +35,6 @@ func Printable(text string) string {
 	return text
 }
 
-// FirstLine returns the first line of a service's response, shortened but not escaped. Indented JSON counts as one
-// line, and a web page is represented by its title.
-func FirstLine(response string) string {
-	const (
-		maxLength     = 200
-		byteOrderMark = "\ufeff"
-	)
-
-	response = strings.TrimSpace(strings.TrimPrefix(response, byteOrderMark))
-	text := response
-	if summary := summarizePage(response); summary != "" {
-		text = summary
-	}
-
-	line, _, _ := strings.Cut(text, "\n")
-	line = strings.TrimSpace(line)
-	isIndentedJSON := line == "{" || line == "["
-	if isIndentedJSON {
-		line = CollapseSpace(response)
-	}
-
-	if len(line) > maxLength {
-		line = line[:maxLength] + "..."
-	}
-	// The response may be binary, and the cut may have split a character.
-	return strings.ToValidUTF8(line, "?")
-}
-
 // CollapseSpace trims text and replaces each run of white space with one blank.
 func CollapseSpace(text string) string { return strings.Join(strings.Fields(text), " ") }
 

@@ -1,8 +1,5 @@
-// Package readable prepares the body of an error response for an operator, who gets to see only its beginning.
+// Package readable turns the body of a response into text, whatever its compression and character set.
 // A Finder searches a body for a text, in the encodings that Decode knows.
-//
-// In a dead letter's x-rabbitonce-response, a redirect begins with its Location, without the query. A web page or a
-// traceback can be reduced to the error in its first 64 KiB. Long strings of JSON can lose their middle.
 package readable
 
 import (
@@ -10,8 +7,6 @@ import (
 	"io"
 	"mime"
 	"net/http"
-	"regexp"
-	"slices"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
@@ -72,33 +67,4 @@ func declaredCharset(contentType string) encoding.Encoding {
 		return nil
 	}
 	return declared
-}
-
-const tracebackStart = "Traceback (most recent call last):"
-
-// IsTraceback reports whether a body is a traceback of Python.
-func IsTraceback(body []byte) bool { return bytes.HasPrefix(body, []byte(tracebackStart)) }
-
-// decoration matches the parts of a web page that hold no text, and indentation.
-var decoration = regexp.MustCompile(
-	`(?ism)<style\b.*?(</style>|\z)|<script\b.*?(</script>|\z)|<svg\b.*?(</svg>|\z)|<(meta|link)\b[^>]*>|^\s+`)
-
-// Condense tries to bring the error within the first size bytes of a longer body. It removes the styles and scripts of
-// a web page, and the outer frames of a Python traceback. Other bodies stay as they are.
-func Condense(body []byte, size int) []byte {
-	switch {
-	case len(body) <= size:
-		return body
-
-	case IsTraceback(body):
-		const heading = tracebackStart + "\n  ..."
-		tailSize := size - len(heading)
-		return slices.Concat([]byte(heading), body[len(body)-tailSize:])
-
-	case bytes.HasPrefix(bytes.TrimSpace(body), []byte("<")):
-		return decoration.ReplaceAll(body, []byte(" "))
-
-	default:
-		return body
-	}
 }

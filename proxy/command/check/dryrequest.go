@@ -13,13 +13,13 @@ import (
 	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
 	"rabbitonce/forward/batchcodec"
+	"rabbitonce/forward/errorpage"
 	"rabbitonce/forward/proxyprobe"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow/pace"
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/output/remedy"
 	"rabbitonce/proxy/pipeline/resolve/search"
-	"rabbitonce/proxy/status/cause"
 	"rabbitonce/proxy/status/hint"
 )
 
@@ -92,7 +92,7 @@ func sendDryRequest(
 	verdict = withLoginRemedy(verdict, &queue.Forward, result)
 
 	// FORWARD_DONE_TEXT tells more than the looks of the answer.
-	isConfirmed := queue.Forward.DoneText != "" && !xmlFault.Match(result.Excerpt)
+	isConfirmed := queue.Forward.DoneText != "" && !errorpage.IsFault(result.Excerpt)
 	if isConfirmed && result.Outcome == forward.Done && verdict.Level == levelWarn {
 		verdict = subject.ok("the dry request was answered %d: a message would succeed", result.Status)
 	}
@@ -153,8 +153,8 @@ func describeAnswer(result forward.Result, redact func(string) string) string {
 		return "Location: " + output.OneLine(result.Location)
 	}
 
-	if xml := describeXML(result); xml != "" {
-		return "XML: " + xml
+	if xml := errorpage.XMLLine(result.ContentType, string(result.Excerpt), result.PageText); xml != "" {
+		return output.OneLine(fmt.Sprintf("XML: %.400s", xml))
 	}
 
 	body := string(result.Excerpt)
@@ -162,14 +162,14 @@ func describeAnswer(result forward.Result, redact func(string) string) string {
 		body = strings.ReplaceAll(result.PageText, "\n", " ")
 	}
 	if result.Outcome != forward.Done {
-		body = cause.Line(redact(body)) // the error may follow a traceback
+		body = errorpage.Line(redact(body)) // the error may follow a traceback
 	}
 	return describeBody(result.ContentType, body, redact)
 }
 
 // describeBody returns the content type and the first line of a response, shortened and without secrets.
 func describeBody(contentType, body string, redact func(string) string) string {
-	line := output.FirstLine(redact(body))
+	line := errorpage.FirstLine(redact(body))
 	line = redact(line) // again, because FirstLine unescapes a page's title, which can reveal a secret
 	if line == "" {
 		return "empty body"
@@ -201,7 +201,7 @@ func judgeSuccess(subject findingSubject, message string, body []byte) finding {
 	switch {
 	case sourceCode.Match(body):
 		return subject.warn(message+", but the response looks like source code", "make the web server run the script")
-	case xmlFault.Match(body):
+	case errorpage.IsFault(body):
 		return subject.warn(message+", but the response is a fault", "set "+hint.AnyDoneText)
 	case len(errorPhrase) > 0:
 		return subject.warn(message+", but the response looks like an error page",

@@ -13,6 +13,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
+	"rabbitonce/forward/errorpage"
 	"rabbitonce/forward/proxyprobe"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/output"
@@ -280,7 +281,7 @@ func (s *service) deliver(ctx context.Context, m *message) error {
 func (s *service) describe(result forward.Result) string {
 	detail := output.ErrText(result.Err)
 	if detail == "" && result.Outcome != forward.Done {
-		detail = output.FirstLine(s.redact(string(result.Response())))
+		detail = errorpage.FirstLine(s.redact(string(result.Response())))
 	}
 	detail = output.OneLine(s.redact(detail)) // again, because FirstLine unescapes a page's title
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"rabbitonce/dedup"
+	"rabbitonce/forward/errorpage"
 	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/status/cause"
 	"rabbitonce/proxy/status/failure"
@@ -74,7 +75,7 @@ func fullCause(dead republish.DeadLetter) string {
 	}
 
 	bounded := firstBytes([]byte(text), maxResponseBytes) // an imported dead letter may have a longer header
-	line := cause.Of(string(bounded))
+	line := errorpage.Cause(string(bounded))
 
 	isUnlisted2xx := Status(dead)/100 == 2 && dead.Reason == dedup.ReasonUnknownOutcome.String() && Annotation(dead, "error") == ""
 	if isUnlisted2xx { // its response is probably that of a success, such as the new item's number

@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"time"
 
+	"rabbitonce/forward/errorpage"
 	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/deadletters"
 	"rabbitonce/proxy/deadletters/letter"
 	"rabbitonce/proxy/output"
-	"rabbitonce/proxy/status/cause"
 )
 
 // Output is where a redrive reports.
@@ -54,7 +54,7 @@ func newListEntry(dead republish.DeadLetter) listEntry {
 		ID:       dead.ID,
 		Reason:   dead.Reason,
 		DeadID:   letter.Annotation(dead, "dead-id"),
-		Response: cause.Line(letter.Annotation(dead, "response")),
+		Response: errorpage.Line(letter.Annotation(dead, "response")),
 
 		RoutingKey: name.RoutingKey,
 		Type:       name.Type,

@@ -6,9 +6,8 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
-	"rabbitonce/proxy/output"
+	"rabbitonce/forward/errorpage"
 	"rabbitonce/proxy/pipeline/message"
-	"rabbitonce/proxy/status/cause"
 )
 
 // After a doubtful rejection (forward/answer_doubtful_rejection.go), a message is searched for and sent once more, because the error may
@@ -61,7 +60,7 @@ func (a *Attempt) countRejection(result forward.Result) {
 	counted := rejections{
 		count:  a.rejections.count + 1,
 		status: result.Status,
-		sealed: sealLine(a.Message, output.FirstLine(cause.Of(string(result.Response())))),
+		sealed: sealLine(a.Message, errorpage.FirstLine(errorpage.Cause(string(result.Response())))),
 	}
 	memo := counted.encode(attemptName(a.Claim.Record, a.Claim.Record.Attempts))
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/forward/errorpage"
 	"rabbitonce/proxy/pipeline/message"
 	"rabbitonce/proxy/status"
-	"rabbitonce/proxy/status/cause"
 	"rabbitonce/proxy/status/failure"
 )
 
@@ -49,7 +49,7 @@ func (f *Failures) Add(m *message.Message, attempts int, why failure.Failure, re
 		Attempts: attempts,
 		Why:      why.String(),
 		Failure:  why,
-		Response: cause.Line(string(response)),
+		Response: errorpage.Line(string(response)),
 
 		RoutingKey: m.Event.RoutingKey,
 		Type:       m.Event.Type,

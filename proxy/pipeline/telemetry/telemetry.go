@@ -16,13 +16,13 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
+	"rabbitonce/forward/errorpage"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/output/logging"
 	"rabbitonce/proxy/output/warning"
 	"rabbitonce/proxy/pipeline/message"
 	"rabbitonce/proxy/status"
-	"rabbitonce/proxy/status/cause"
 	"rabbitonce/proxy/status/failure"
 	"rabbitonce/proxy/status/symptom"
 )
@@ -288,7 +288,7 @@ func (t *Telemetry) responseField(dead message.DeadLetter) slog.Attr {
 	if len(dead.Response) == 0 || (!isRedirect && !logsBodies) {
 		return slog.Attr{}
 	}
-	return slog.String("response", cause.Line(string(dead.Response)))
+	return slog.String("response", errorpage.Line(string(dead.Response)))
 }
 
 // RecordLost logs that a message with an unknown outcome has found no record. It logs at most one line in ten seconds.

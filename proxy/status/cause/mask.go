@@ -1,3 +1,4 @@
+// Package cause masks what varies between the messages that have failed with one error.
 package cause
 
 import (

@@ -17,7 +17,7 @@ func TestAnErrorPageIsShownByItsTitle(t *testing.T) {
 			{"<html>\r\n<head><title>413 Request Entity Too Large</title></head>\r\n<body>", "413 Request Entity Too Large"},
 			{"\n<!doctype html>\n<html lang=\"en\">\n<head>\n  <title>KeyError\n          at /a&#x27;s</title>\n<style>", "KeyError at /a's"},
 			{"<!DOCTYPE html>\n<html>\n<head>\n<title>Error</title>\n</head>\n<body>\n<pre>Cannot POST /x</pre>\n</body>", "Error Cannot POST /x"},
-			{"<br />\n<b>Fatal error</b>: no memory<style>p {", "Fatal error : no memory"},
+			{"<br />\n<b>Fatal error</b>: no memory<style>p {", "Fatal error: no memory"},
 			{"<error>no such order</error>\n", "<error>no such order</error>"},
 		} {
 			w.Script(fmt.Sprint("m", i), world.Reply{Status: 422, Body: c[0]})

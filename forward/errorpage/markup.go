@@ -1,7 +1,6 @@
-package readable
+package errorpage
 
 import (
-	"bytes"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,6 +21,8 @@ const (
 	paragraphStart = "\n| "
 	// maxMessage is the length above which a marked element is a part of the layout, and no message.
 	maxMessage = 500
+	// genericTitle is what the Express framework calls every error page.
+	genericTitle = "Error"
 )
 
 var (
@@ -29,70 +30,72 @@ var (
 		`(?is)^(<\?xml[^>]*>\s*|<!--.*?-->\s*)*<(!doctype\s+html|html|head|meta|title|body|h1|div|form|p|br|b|pre)[\s>/]`)
 	faultTag = regexp.MustCompile(`(?i)<([\w-]+:)?fault[\s>]`)
 	cdata    = regexp.MustCompile(`(?s)<!\[CDATA\[.*?\]\]>`)
+	// unfinishedTag matches the start of a tag that the end of the text cuts off, and which would pass for text.
+	unfinishedTag = regexp.MustCompile(`</?\w*$`)
 
 	// These match an element's id, class and role.
 	errorName   = regexp.MustCompile(`(?i)error|danger|invalid|negative|die-message`)
 	warningName = regexp.MustCompile(`(?i)warning|alert`)
 	skippedName = regexp.MustCompile(`(?i)(^|\s)(hidden|hide|d-none|tw-hidden|close|btn-close|trac-close-msg)(\s|$)`)
 
-	// skippedTags hold code, menus, or the input that a form echoes.
-	skippedTags = []string{"script", "style", "svg", "noscript", "template", "iframe", "nav", "footer", "select", "textarea", "button"}
-	inlineTags  = []string{"a", "b", "code", "em", "i", "span", "strong"}
+	codeAndMenuTags = []string{"script", "style", "noscript", "nav", "footer"}
+	// unseenTags hold no part of a page's text, or the input that a form echoes.
+	unseenTags = []string{"title", "svg", "template", "iframe", "select", "textarea", "button"}
+	inlineTags = []string{"a", "b", "code", "em", "i", "span", "strong"}
 	// layoutTags are too large to be an error message, whatever their class.
 	layoutTags = []string{"html", "body", "main", "form"}
 )
 
 // ParsePage reads a body in UTF-8, which may lack its end. It returns false if the body is neither a page nor a fault.
 func ParsePage(body []byte) (Page, bool) {
-	body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff")))
-	if !bytes.HasPrefix(body, []byte("<")) {
+	text := trim(string(body))
+	if !strings.HasPrefix(text, "<") {
 		return Page{}, false
 	}
-	if !pageStart.Match(body) {
-		return parseFault(body)
+	if !pageStart.MatchString(text) {
+		return parseFault(text)
 	}
 
-	reader, ok := readHTML(body)
-	if !ok {
-		return Page{}, false
-	}
-	return reader.page(), true
+	reader, ok := readMarkup(text, isUnseen)
+	return reader.page(), ok
 }
 
 // parseFault keeps the markup after the text, because a fault's details are often in names and attributes.
-func parseFault(body []byte) (Page, bool) {
-	start := faultTag.FindIndex(body)
+func parseFault(xml string) (Page, bool) {
+	start := faultTag.FindStringIndex(xml)
 	if start == nil {
 		return Page{}, false
 	}
-	fault := body[start[0]:]
+	fault := xml[start[0]:]
 
-	asHTML := cdata.ReplaceAllFunc(fault, func(section []byte) []byte {
+	asHTML := cdata.ReplaceAllStringFunc(fault, func(section string) string {
 		content := section[len("<![CDATA[") : len(section)-len("]]>")]
-		return []byte(html.EscapeString(string(content)))
+		return html.EscapeString(content)
 	})
-	reader, ok := readHTML(asHTML)
-	if !ok {
-		return Page{}, false
-	}
+	reader, ok := readMarkup(asHTML, isUnseen)
 
-	text := oneLine(reader.text.String()) + "\n" + string(fault)
-	return Page{Text: text, MarksError: true}, true
+	text := oneLine(reader.text.String()) + "\n" + fault
+	return Page{Text: text, MarksError: true}, ok
 }
 
-func readHTML(body []byte) (*pageReader, bool) {
-	root, err := html.Parse(bytes.NewReader(body))
-	if err != nil { // it is nested too deeply
-		return nil, false
+// readMarkup reads HTML or XML, without the nodes that skips selects. If the elements are nested too deeply, it returns
+// an empty reader and false.
+func readMarkup(markup string, skips func(*html.Node) bool) (*pageReader, bool) {
+	reader := &pageReader{skips: skips}
+
+	markup = unfinishedTag.ReplaceAllString(markup, "")
+	root, err := html.Parse(strings.NewReader(markup))
+	if err != nil {
+		return reader, false
 	}
 
-	reader := new(pageReader)
 	reader.visit(root)
 	return reader, true
 }
 
-// pageReader collects the visible text of a page.
+// pageReader collects the text of a page.
 type pageReader struct {
+	skips    func(*html.Node) bool
 	title    string
 	text     strings.Builder // one paragraph a line
 	errors   []string
@@ -100,8 +103,6 @@ type pageReader struct {
 }
 
 func (r *pageReader) page() Page {
-	const genericTitle = "Error" // the Express framework gives every error page this title
-
 	messages := slices.Compact(slices.Concat(r.errors, r.warnings)) // a form may show its error above and below
 	heading := oneLine(r.title)
 	marked := oneLine(messages...)
@@ -126,12 +127,14 @@ func (r *pageReader) page() Page {
 }
 
 func (r *pageReader) visit(node *html.Node) {
+	if node.Type == html.ElementNode && node.Data == "title" && node.FirstChild != nil {
+		r.title = node.FirstChild.Data
+	}
+
 	switch {
 	case node.Type == html.TextNode:
 		r.text.WriteString(strings.ReplaceAll(node.Data, "\n", " "))
-	case node.Type == html.ElementNode && node.Data == "title" && node.FirstChild != nil:
-		r.title = node.FirstChild.Data
-	case !isSkipped(node):
+	case !r.skips(node):
 		r.visitElement(node)
 	}
 }
@@ -169,7 +172,12 @@ func (r *pageReader) addMessage(text string, isError bool) {
 	}
 }
 
-func isSkipped(node *html.Node) bool {
+func isCodeOrMenu(node *html.Node) bool {
+	return node.Type == html.CommentNode || slices.Contains(codeAndMenuTags, node.Data)
+}
+
+// isUnseen reports whether a node is left out of a page's text.
+func isUnseen(node *html.Node) bool {
 	hides := func(attribute html.Attribute) bool {
 		if attribute.Key == "style" {
 			return strings.Contains(strings.ReplaceAll(attribute.Val, " ", ""), "display:none")
@@ -177,7 +185,8 @@ func isSkipped(node *html.Node) bool {
 		return attribute.Key == "hidden"
 	}
 
-	return slices.Contains(skippedTags, node.Data) || slices.ContainsFunc(node.Attr, hides) || skippedName.MatchString(namesOf(node))
+	isHidden := slices.ContainsFunc(node.Attr, hides) || skippedName.MatchString(namesOf(node))
+	return isHidden || slices.Contains(codeAndMenuTags, node.Data) || slices.Contains(unseenTags, node.Data)
 }
 
 // namesOf returns an element's id, class and role.
@@ -188,9 +197,4 @@ func namesOf(node *html.Node) (names string) {
 		}
 	}
 	return names
-}
-
-// oneLine joins texts, with one blank for each run of white space.
-func oneLine(texts ...string) string {
-	return strings.Join(strings.Fields(strings.Join(texts, " ")), " ")
 }

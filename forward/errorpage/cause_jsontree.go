@@ -1,4 +1,4 @@
-package cause
+package errorpage
 
 import (
 	"encoding/json"
@@ -8,7 +8,7 @@ import (
 )
 
 // jsonStart tells JSON from a text such as "[error] no stock".
-var jsonStart = regexp.MustCompile(`^(\{|\[\s*["{\[])`)
+var jsonStart = regexp.MustCompile(`^\s*(\{|\[\s*["{\[])`)
 
 type nodeType int
 

@@ -1,24 +1,15 @@
-package cause
+package errorpage
 
 import (
-	"html"
 	"regexp"
 	"strings"
-
-	"rabbitonce/proxy/output"
 )
 
-// attributes matches the inside of a tag, in which a quoted value may contain a >.
-const attributes = `(=\s*"[^"]*("|$)|=\s*'[^']*('|$)|[^>])*`
-
 var (
-	invisible  = regexp.MustCompile(`(?is)<!--.*?(-->|$)|<style\b.*?(</style>|$)|<script\b.*?(</script>|$)`)
-	navigation = regexp.MustCompile(`(?is)<nav[\s>].*?</nav>|<footer[\s>].*?</footer>`)
-	inlineTag  = regexp.MustCompile(`(?i)</?(a|b|i|em|strong|code|span)(\s` + attributes + `)?>|<!\[CDATA\[|\]\]>`)
-	anyTag     = regexp.MustCompile(`<` + attributes + `(>|$)`)
+	// reducedPage matches a page that a replica has reduced to [Page.Text].
+	reducedPage = regexp.MustCompile(`^.*\n\| `)
 
-	// pageText matches a page that a replica has reduced to its text: see forward.Result.PageText.
-	pageText = regexp.MustCompile(`^.*\n\| `)
+	cdataMark = regexp.MustCompile(`<!\[CDATA\[|\]\]>`)
 
 	// boilerplate matches the texts that Spring, ASP.NET and Rails put before every error.
 	boilerplate = regexp.MustCompile(`^(Whitelabel Error Page|This application has no explicit mapping|` +
@@ -31,15 +22,10 @@ var (
 // ofMarkup returns the title and the first paragraphs of a web page, or the first texts of an XML document.
 // The title alone would not do: many frameworks give every error the same one.
 func ofMarkup(page string) string {
-	visible := invisible.ReplaceAllString(page, "")
-	visible = navigation.ReplaceAllString(visible, "<br>")
-	visible = inlineTag.ReplaceAllString(visible, "")
+	asHTML := cdataMark.ReplaceAllString(page, "") // HTML takes such a section for a comment
 
-	var paragraphs []string
-	for _, escaped := range anyTag.Split(visible, -1) {
-		paragraphs = append(paragraphs, html.UnescapeString(escaped))
-	}
-	return ofParagraphs(paragraphs)
+	reader, _ := readMarkup(asHTML, isCodeOrMenu) // hidden text may be all that tells two errors apart
+	return ofParagraphs(strings.Split(reader.text.String(), "\n"))
 }
 
 func ofParagraphs(paragraphs []string) string {
@@ -47,7 +33,7 @@ func ofParagraphs(paragraphs []string) string {
 
 	var parts []string
 	for _, text := range paragraphs {
-		paragraph := output.CollapseSpace(text)
+		paragraph := oneLine(text)
 		if len(parts) == maxParagraphs || debugDetails.MatchString(paragraph) {
 			break
 		}

@@ -1,31 +1,33 @@
-package cause
+package errorpage
 
-import (
-	"slices"
-	"testing"
+import "testing"
 
-	"rabbitonce/proxy/test/kit/must"
-)
+func wantCause(t *testing.T, response, want string) {
+	t.Helper()
+
+	if got := Cause(response); got != want {
+		t.Errorf("the cause of %q is %q, want %q", response, got, want)
+	}
+}
 
 func TestNavigationDoesNotHideTheError(t *testing.T) {
 	const page = `<title>Shop</title><nav><ul><li>Home<li>Cart<li>Orders<li>Account<li>Help</ul></nav>
 		<h1>Out of stock</h1><footer>Imprint</footer>`
 
-	must.Equal(t, "cause", "Shop: Out of stock", Of(page))
+	wantCause(t, page, "Shop: Out of stock")
 }
 
-func TestAFullNameFromTheBodyIsMaskedWithoutQuotes(t *testing.T) {
-	values := []string{"Zoë Lefèvre", "Ann O'Neil-Weiß", "Anna Maria Berg", "Anna Maria", "山田 太郎", "Payment", "not found"}
-	message := Message{HasValue: func(text string) bool { return slices.Contains(values, text) }}
-
-	for text, want := range map[string]string{
-		"Customer Zoë Lefèvre is over the limit": "Customer * is over the limit",
-		"Ann O'Neil-Weiß is blocked":             "* is blocked",
-		"no account for Anna Maria Berg.":        "no account for *.",
-		"Test order by 山田 太郎":                    "Test order by *",
-		"Payment Provider not found":             "Payment Provider not found",
+func TestTheCauseKeepsWhatAPagesTextLeavesOut(t *testing.T) {
+	for response, want := range map[string]string{
+		`<title>Shop</title><p hidden>No stock`:                       "Shop: No stock",
+		`<error><template>invoice</template><button>pay</button>`:     "invoice: pay",
+		`<errors><title>No stock</title><title>No price</title>`:      "No stock: No price",
+		`<error><![CDATA[total > limit]]></error>`:                    "total > limit",
+		`<error><![CDATA[total > li`:                                  "total > li",
+		`<p>Order <!-- -->is <!-- -->late`:                            "Order is late",
+		`<p>total < minimum</p><script>/*<![CDATA[*/</script><p>Oops`: "total < minimum: Oops",
 	} {
-		must.Equal(t, text, want, Mask(text, message))
+		wantCause(t, response, want)
 	}
 }
 
@@ -48,7 +50,7 @@ func TestTheCauseOnAPHPErrorPage(t *testing.T) {
 		"a warning hides no error": {"<h1>No stock</h1>\n" + warning, "No stock: " + warning},
 	} {
 		t.Run(name, func(t *testing.T) {
-			must.Equal(t, "cause", tc.want, Of(tc.response))
+			wantCause(t, tc.response, tc.want)
 		})
 	}
 }

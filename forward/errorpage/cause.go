@@ -1,28 +1,20 @@
-// Package cause finds the error in a service's response, and masks what varies between messages with that error.
-//
-// A dead letter holds only the beginning of a response, so every parser here accepts a text that breaks off.
-// In doubt, two errors stay different: an operator may discard a whole group after looking at one dead letter.
-package cause
+package errorpage
 
 import (
 	"cmp"
 	"regexp"
 	"slices"
 	"strings"
-
-	"rabbitonce/proxy/output"
 )
 
-const tracebackStart = "Traceback (most recent call last):"
-
-// Of reduces a response in JSON, HTML, XML or plain text to one line of any length.
-func Of(response string) string {
-	const byteOrderMark = "\ufeff"
-	text := strings.TrimSpace(strings.TrimPrefix(response, byteOrderMark))
+// Cause reduces a response to one line of any length, by which dead letters are grouped.
+// In doubt, two errors stay different: an operator may discard a whole group after looking at one dead letter.
+func Cause(response string) string {
+	text := trim(response)
 
 	var found string
 	switch {
-	case pageText.MatchString(text):
+	case reducedPage.MatchString(text):
 		found = cmp.Or(uncaughtInPHP(text), ofParagraphs(strings.Split(text, "\n|")))
 	case strings.HasPrefix(text, "<"):
 		found = cmp.Or(uncaughtInPHP(text), ofMarkup(text))
@@ -32,7 +24,7 @@ func Of(response string) string {
 		found = ofPlainText(text)
 	}
 
-	return output.CollapseSpace(cmp.Or(found, text))
+	return oneLine(cmp.Or(found, text))
 }
 
 // uncaughtInPHP returns the uncaught exception in PHP's log, which follows the page of a FastCGI response, or "".

@@ -1,4 +1,4 @@
-package readable
+package errorpage
 
 import (
 	"bytes"
@@ -7,13 +7,40 @@ import (
 	"unicode/utf8"
 )
 
+const tracebackStart = "Traceback (most recent call last):"
+
+// IsTraceback reports whether a body is a traceback of Python.
+func IsTraceback(body []byte) bool { return bytes.HasPrefix(body, []byte(tracebackStart)) }
+
+// decoration matches the parts of a web page that hold no text, and indentation.
+var decoration = regexp.MustCompile(
+	`(?ism)<style\b.*?(</style>|\z)|<script\b.*?(</script>|\z)|<svg\b.*?(</svg>|\z)|<(meta|link)\b[^>]*>|^\s+`)
+
+// Condense tries to bring the error within the first size bytes of a longer body. It removes the styles and scripts of
+// a web page, and the outer frames of a Python traceback. Other bodies stay as they are.
+func Condense(body []byte, size int) []byte {
+	switch {
+	case len(body) <= size:
+		return body
+
+	case IsTraceback(body):
+		const heading = tracebackStart + "\n  ..."
+		tailSize := size - len(heading)
+		return slices.Concat([]byte(heading), body[len(body)-tailSize:])
+
+	case bytes.HasPrefix(bytes.TrimSpace(body), []byte("<")):
+		return decoration.ReplaceAll(body, []byte(" "))
+
+	default:
+		return body
+	}
+}
+
 const (
 	// longString is the size in bytes up to which a string of a JSON body always stays whole.
 	longString = 500
 	gap        = " ... "
 )
-
-var jsonStart = regexp.MustCompile(`^\s*[{\[]\s*[{"]`)
 
 // messageKey matches the end of a body up to a value in which handlers put their message.
 var messageKey = regexp.MustCompile(`(?i)"(?:message|error|detail)"\s*:\s*$`)

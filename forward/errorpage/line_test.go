@@ -1,4 +1,4 @@
-package cause
+package errorpage
 
 import (
 	"strings"
@@ -16,6 +16,15 @@ func TestTheLineOfALongAnswerNamesItsError(t *testing.T) {
 	} {
 		if got := Line(c.response); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: the line is %q, want it to begin with %q", name, got, c.want)
+		}
+	}
+}
+
+func TestFirstLine(t *testing.T) {
+	long := strings.Repeat("a", 199)
+	for response, want := range map[string]string{"": "", "\n a\r\nb": "a", "{\n  \"a\": 1\n}": `{ "a": 1 }`, long + "ä": long + "?..."} {
+		if got := FirstLine(response); got != want {
+			t.Errorf("%q: %q, want %q", response, got, want)
 		}
 	}
 }
