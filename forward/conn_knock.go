@@ -11,7 +11,8 @@ import (
 // before the rest is written, nothing was sent.
 //
 // A server that takes its first read for the whole request would answer the knock, maybe with a success. So until a server
-// has shown that it reads on, the knock has a second byte, which must be read too.
+// has shown that it reads on, the knock has a second byte, which must be read too. A runtime such as Node reads that byte
+// even if its program does not, so the server must then also stay silent for trialSilence.
 //
 // The kernel's report only chooses the moment of that write. If it is wrong, the request is as safe as without a knock.
 // If there is none, the request is written at once.
@@ -71,10 +72,15 @@ func (p *post) knock(ctx context.Context, conn *conn) (rest []byte, err error) {
 	}
 
 	wasRead, err = k.sendByte(conn, p.head[1:2], limit, time.Until(limit))
-	if wasRead {
-		k.readsOn.Store(true)
+	if err != nil || !wasRead {
+		return p.head[2:], err
 	}
-	return p.head[2:], err
+
+	if err := conn.awaitSilence(min(trialSilence, time.Until(limit))); err != nil {
+		return nil, err
+	}
+	k.readsOn.Store(true)
+	return p.head[2:], nil
 }
 
 // sendByte writes one byte, and returns when the server has read it, or the wait for that should end. patience is how long a

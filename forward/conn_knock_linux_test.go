@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/http"
 	"net/netip"
 	"strings"
 	"sync"
@@ -306,6 +307,21 @@ func TestAServerThatReadsOnGetsTheSecondByteOfAKnockOnlyOnce(t *testing.T) {
 	for _, want := range []string{"O", "OST"} {
 		checkOutcome(t, client.Post(t.Context(), &Request{}), Done)
 		wantEqual(t, "the second read", want, <-firstReads)
+	}
+}
+
+// Node reads the second byte even if its program has taken the first for the whole request, and is about to answer that.
+func TestAServerThatReadsTheSecondByteGetsTimeToAnswerTheKnock(t *testing.T) {
+	completed := make(chan time.Time, 1)
+	server := newHTTPServer(t, func(http.ResponseWriter, *http.Request) { completed <- time.Now() })
+	client := newTestClient(t, server.URL)
+	client.knocker.readsOn.Store(false)
+
+	began := time.Now()
+	checkOutcome(t, client.Post(t.Context(), &Request{}), Done)
+
+	if waited := (<-completed).Sub(began); waited < trialSilence {
+		t.Errorf("the rest of the request came after %s, want at least %s", waited, trialSilence)
 	}
 }
 
