@@ -37,7 +37,7 @@ func TestPostEveryStatus(t *testing.T) {
 
 // uvicorn closes the connection after an exception, without announcing that in its answer.
 func TestAConnectionIsNotReusedAfterAnError(t *testing.T) {
-	for status, wantReuse := range map[int]bool{204: true, 307: true, 400: false, 422: false, 500: false, 503: false} {
+	for status, wantReuse := range map[int]bool{204: true, 307: true, 400: false, 404: true, 422: false, 500: false, 503: false} {
 		t.Run(strconv.Itoa(status), func(t *testing.T) {
 			peers := make(chan string, 2)
 			server := newHTTPServer(t, func(w http.ResponseWriter, r *http.Request) {
@@ -46,7 +46,7 @@ func TestAConnectionIsNotReusedAfterAnError(t *testing.T) {
 				}
 				w.WriteHeader(status)
 			})
-			client := newTestClient(t, server.URL)
+			client := newTestClient(t, server.URL, func(c *Config) { c.StatusDone = Statuses{{204, 204}, {404, 404}} })
 
 			client.Post(t.Context(), &Request{})
 			client.Post(t.Context(), &Request{})
