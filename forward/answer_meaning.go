@@ -128,9 +128,16 @@ func (c *Config) outcomes() statusTable {
 
 	for status := lowestStatus; status <= highestStatus; status++ {
 		table.byStatus[status-lowestStatus] = c.OutcomeOf(status)
-		table.temporary[status-lowestStatus] = mayBeTemporary(status) && !c.ListsStatus(status) && len(c.StatusDefer) == 0
+		table.temporary[status-lowestStatus] = c.obeysRetryAfter(status)
 	}
 	return table
+}
+
+// obeysRetryAfter reports whether Retry-After makes a deferral of a status under these settings. FORWARD_STATUS_DEFER names all
+// deferrals, but must not make a dead letter of work in progress.
+func (c *Config) obeysRetryAfter(status int) bool {
+	isRejectedConflict := status == http.StatusConflict && c.OutcomeOf(status) == Reject
+	return mayBeTemporary(status) && !c.ListsStatus(status) && (len(c.StatusDefer) == 0 || isRejectedConflict)
 }
 
 // OutcomeOf returns what a status from 200 to 599 means under these settings. A list replaces the default list of its outcome,

@@ -71,6 +71,7 @@ func TestAMessageIsSentAgainOnlyIfTheServiceCannotHaveHandledItOrAsksForIt(t *te
 		"a late 404":                   {after: 10 * time.Second, status: 404, want: Unknown, cause: ErrLateError},
 		"a 409":                        {status: 409, want: Reject},
 		"a 409 with Retry-After":       {status: 409, header: "Retry-After: 5\r\n", want: Defer},
+		"the same with other lists":    {change: listed, status: 409, header: "Retry-After: 5\r\n", want: Defer},
 		"a 409 with long work":         {change: longWork, status: 409, want: Defer},
 		"a prompt 429":                 {after: 10*time.Second + almost, status: 429, want: Defer},
 		"a late 429":                   {after: 10 * time.Second, status: 429, want: Unknown, cause: ErrLateDeferral},
