@@ -73,7 +73,7 @@ func beginExpiringWork(t *testing.T, servers testkit.Servers) *expiringWork {
 }
 
 func (w *expiringWork) start() {
-	w.replica = w.Start(fixture.Env{
+	w.replica = w.Start(fixture.Retry500, fixture.Env{
 		"FORWARD_CONCURRENCY": "16", "FORWARD_TIMEOUT": "2m", "SHUTDOWN_GRACE": "3m", "RETRY_HOLD": "1s",
 		"FORWARD_BRAKE_AFTER": "0", // all requests are in flight before any succeeds
 	})

@@ -17,10 +17,11 @@ import (
 // messages take turns with 30 bad ones needs over an hour.
 const maxGoodWait = time.Minute
 
-// TestGoodMessagesDoNotWait keeps a quiet queue's brake on with poison messages, under default settings, while the
+// TestGoodMessagesDoNotWait keeps a quiet queue's brake on with poison messages, with the default brake, while the
 // replicas come and go. Broker, store and service are healthy.
 func TestGoodMessagesDoNotWait(t *testing.T) {
 	d := fixture.Deploy(t, shared, fixture.ForPrefix("poison", testkit.Action{Status: http.StatusInternalServerError}))
+	d.Defaults = fixture.RetryPolicy // by default, a poison message would be a dead letter after one request
 
 	var r *fixture.Replica
 	for i, event := range []struct {

@@ -63,6 +63,7 @@ func everyTypeOfHeader(t *testing.T, kind string) {
 		}
 		return testkit.Action{Status: http.StatusBadRequest}
 	})
+	d.Defaults = fixture.Retry500
 	d.RedeclareAs(kind)
 	noBrake := d.WithoutBrake("every message must fail three times, and they are more than the brake allows in a row")
 	replica := d.Start(noBrake, fixture.Env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s", "FORWARD_CONCURRENCY": "30", "PREFETCH": "60"})

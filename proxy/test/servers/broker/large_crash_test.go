@@ -41,5 +41,7 @@ func TestFatalBodyTakesNoOtherToTheDeliveryLimit(t *testing.T) {
 	}
 }
 
-// crashEnv shortens what a takeover waits for.
-func crashEnv() fixture.Env { return fixture.Env{"FORWARD_TIMEOUT": "4s", "DEDUP_LEASE": "2s"} }
+// crashEnv has the requests of a killed replica sent again, and soon.
+func crashEnv() fixture.Env {
+	return fixture.RetryPolicy.With(fixture.Env{"FORWARD_TIMEOUT": "4s", "DEDUP_LEASE": "2s"})
+}

@@ -73,6 +73,8 @@ func TestHeadersInTheSmallestFrame(t *testing.T) {
 		}
 		return testkit.Action{Status: http.StatusBadRequest}
 	})
+	d.Defaults = fixture.Retry500
+
 	frame := 8192 // the minimum since RabbitMQ 4.1
 	if fixture.BrokerVersion(t) < 401 {
 		frame = 4096

@@ -160,7 +160,7 @@ func TestKilledBrokerKeepsWhatIsInNewQueues(t *testing.T) {
 		return testkit.Action{}
 	})
 	d.Must(d.Client.Delete(d.Dead))
-	r := d.Start(fixture.Env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s"})
+	r := d.Start(fixture.Retry500, fixture.Env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s"})
 	d.Publish("bad", "later")
 	r.WaitLog("settled", "id", "bad", "fate", "dead_letter")
 	r.WaitLog("settled", "id", "later", "fate", "parked")

@@ -35,6 +35,7 @@ func (s *clusterTest) deployOrdered(queue string, arguments amqp.Table, url stri
 
 	d.env["RABBITMQ_URL"] = url
 	d.env["ORDERING"] = "queue"
+	d.env["FORWARD_ON_UNKNOWN"] = "retry" // ORDERING refuses the default
 	d.env["PREFETCH"] = "8"
 	d.start()
 	return d

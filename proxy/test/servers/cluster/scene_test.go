@@ -60,7 +60,7 @@ func (s *clusterTest) prepare(queue string, behaviour testkit.Behaviour) *deploy
 
 	return &deployment{clusterTest: own, env: fixture.Env{
 		"RABBITMQ_URL": shared.Cluster.URL(), "RABBITMQ_MANAGEMENT_URL": s.nodes[0].ManagementURL,
-		"REDIS_URL": shared.Redis.URL, "QUEUES": queue, "FORWARD_URL": own.service.URL + "/work", "FORWARD_ON_UNKNOWN": "retry",
+		"REDIS_URL": shared.Redis.URL, "QUEUES": queue, "FORWARD_URL": own.service.URL + "/work",
 	}}
 }
 

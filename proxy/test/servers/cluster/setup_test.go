@@ -51,7 +51,7 @@ func newClusterTestVia(t *testing.T, url string, behaviour testkit.Behaviour) *c
 	s.service = s.StartService(behaviour)
 	s.replica = s.startReplica(map[string]string{
 		"RABBITMQ_URL": url, "REDIS_URL": shared.Redis.URL, "QUEUES": s.queue, "FORWARD_URL": s.service.URL + "/work",
-		"DEDUP_PREFIX": s.queue, "RETRY_HOLD": "1s", "RETRY_BACKOFF": "2s", "FORWARD_ON_UNKNOWN": "retry",
+		"DEDUP_PREFIX": s.queue, "RETRY_HOLD": "1s", "RETRY_BACKOFF": "2s", "FORWARD_STATUS_FAIL": "500",
 	})
 	s.load = s.startLoad()
 	t.Cleanup(func() { <-s.load.ended })

@@ -29,7 +29,9 @@ func TestAQueueWithACommaInItsName(t *testing.T) {
 	d.DeleteQueuesAtEnd()
 
 	// The name as it is typed first leads to neither of its halves being declared.
-	d.Defaults = d.WithPolicies().With(fixture.Env{"RETRY_BACKOFF": "5s", "RETRY_HOLD": "1s", "RABBITMQ_DECLARE": "true"})
+	d.Defaults = d.WithPolicies().With(fixture.Retry500).With(fixture.Env{
+		"RETRY_BACKOFF": "5s", "RETRY_HOLD": "1s", "RABBITMQ_DECLARE": "true",
+	})
 	split := d.Start()
 	split.WaitMissing(`QUEUES='["Shop.OrderPlaced, Shop_billing"]'`)
 	split.Stop()

@@ -20,7 +20,7 @@ import (
 func TestPrintedCommandsCanBePasted(t *testing.T) {
 	t.Parallel()
 	d := fixture.NewDeployment(t, fixture.Always(testkit.Action{Close: true}))
-	settings := fixture.Env{"DEDUP_PREFIX": d.Queue, "QUEUES_VERBATIM": "true", "FORWARD_ON_UNKNOWN": "deadletter"}
+	settings := fixture.Env{"DEDUP_PREFIX": d.Queue, "QUEUES_VERBATIM": "true"}
 	d.Queue = "-a; echo it's " + d.Queue
 	d.Dead = d.Queue + ".dead"
 	d.Declare(d.Queue)
@@ -61,7 +61,7 @@ func TestResponseIsShown(t *testing.T) {
 	d := fixture.NewDeployment(t, fixture.AfterWarmUp(func(r testkit.Received) testkit.Action {
 		return testkit.Action{Status: map[string]int{"dead": 422, "retried": 500}[r.Key], Body: []byte(line + "\r\nsecond line")}
 	}))
-	r := d.Start()
+	r := d.Start(fixture.Retry500)
 	r.WarmUp() // the brake would show the response on the page, to a local reader
 	d.Publish("dead", "retried")
 	r.WaitLog("dead letter")

@@ -12,6 +12,8 @@ import (
 	"rabbitonce/proxy/test/kit/testkit"
 )
 
+var rejecting = fixture.RetryPolicy.With(fixture.Env{"DEADLETTER_MODE": "reject"})
+
 // TestRemediesOfTheQueues: what a queue was declared with cannot be changed, and the line says so.
 func TestRemediesOfTheQueues(t *testing.T) {
 	t.Parallel()
@@ -37,7 +39,7 @@ func TestRemediesOfTheQueues(t *testing.T) {
 		how       func(string, amqp.Table) error
 		arguments amqp.Table
 	}
-	inOrder := fixture.Env{"ORDERING": "queue"}
+	inOrder := fixture.RetryPolicy.With(fixture.Env{"ORDERING": "queue"})
 	for name, c := range map[string]struct {
 		suffix   string // of the queue that is wrong
 		wrong    declaration
@@ -82,7 +84,7 @@ func TestRemediesOfTheQueues(t *testing.T) {
 		t.Parallel()
 		d := fixture.NewSecuredDeployment(t)
 		d.Declare(d.Queue)
-		followRemedy(d, fault{fixture.Env{"DEADLETTER_MODE": "reject"}, nil, []string{"warn  queue ", "broker drops dead letters"}, func(line string) fixture.Env {
+		followRemedy(d, fault{rejecting, nil, []string{"warn  queue ", "broker drops dead letters"}, func(line string) fixture.Env {
 			return fixture.Env{"DEADLETTER_MODE": fixture.Submatch(t, line, `set DEADLETTER_MODE=(\w+)`)}
 		}})
 	})
@@ -94,7 +96,8 @@ func TestRemedyOfAnExchangeThatIsMissing(t *testing.T) {
 	d := fixture.NewSecuredDeployment(t)
 	exchange := d.Queue + ".graveyard"
 	d.Must(d.Client.DeclareSource(d.Queue, amqp.Table{"x-dead-letter-exchange": exchange}))
-	followRemedy(d, fault{fixture.Env{"DEADLETTER_MODE": "reject"}, nil, []string{"FAIL  queue ", exchange + " does not exist", "declare the exchange and bind a queue to it"}, func(string) fixture.Env {
+	line := []string{"FAIL  queue ", exchange + " does not exist", "declare the exchange and bind a queue to it"}
+	followRemedy(d, fault{rejecting, nil, line, func(string) fixture.Env {
 		d.Must(d.Client.DeclareExchange(exchange, "fanout"))
 		d.Must(d.Client.DeclareClassic(exchange, nil))
 		d.Must(d.Client.Bind(exchange, "", exchange))

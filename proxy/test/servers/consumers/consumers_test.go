@@ -85,7 +85,7 @@ func TestABrakedReplicaComesBackFromAProgramThatHangs(t *testing.T) {
 	d := deploy(t, "quorum", allActive)
 	d.Service.Behave(fixture.ForPrefix("bad", testkit.Action{Status: http.StatusInternalServerError}))
 	program{prefetch: 1}.start(d)
-	r := startConsuming(d)
+	r := startConsuming(d, fixture.Retry500)
 
 	d.Publish(fixture.IDs("bad", 16)...)
 	r.WaitLog(brakeYields)
@@ -117,6 +117,7 @@ func TestABrakedReplicaHandsOverToItsStandby(t *testing.T) {
 	for name, failure := range map[string]testkit.Action{"500": {Status: http.StatusInternalServerError}, "no answer": {Hang: true}} {
 		t.Run(name, func(t *testing.T) {
 			d := deploy(t, "quorum", singleActive)
+			d.Defaults = fixture.RetryPolicy // the standby also gets what the broken service has left in doubt
 			brokenService := d.StartService(fixture.Always(failure))
 			broken := startConsuming(d, fixture.Env{"FORWARD_URL": brokenService.URL + "/work"})
 			standby := startConsuming(d)

@@ -65,7 +65,7 @@ func TestRegularCountsShareOneConnectionEvery30Seconds(t *testing.T) {
 	d.AnswerByID(map[string]int{"order-5": 500, "order-45": 500, "order-70": 422, "order-130": 500})
 
 	logins := watchCountingLogins(d)
-	r := startConsuming(d, logins.settings)
+	r := startConsuming(d, logins.settings, fixture.Retry500)
 	for _, id := range fixture.IDs("order", 240) {
 		d.Publish(id)
 		time.Sleep(time.Second)

@@ -52,8 +52,9 @@ func TestActionsChangeOnlyTheirSelection(t *testing.T) {
 		expiring := fixture.Message("expired")
 		expiring.Expiration = "0"
 		d.Must(d.Client.PublishTo(d.Ctx, d.Queue, expiring))
-		d.Must(d.Client.PublishTo(d.Ctx, d.Dead, fixture.NewDeadLetter(d.Queue, "retried", nil), fixture.NewDeadLetter(d.Queue, "discarded", nil),
-			fixture.NewDeadLetter(d.Queue, "done", amqp.Table{"x-rabbitonce-reason": "unknown-outcome"})))
+		recordHasExpired := amqp.Table{"x-rabbitonce-reason": "unknown-outcome", "x-rabbitonce-dead-at": "2026-01-02T03:04:05Z"}
+		d.PlantDeadLetters(fixture.NewDeadLetter(d.Queue, "retried", nil), fixture.NewDeadLetter(d.Queue, "discarded", nil),
+			fixture.NewDeadLetter(d.Queue, "done", recordHasExpired))
 		d.Until("the broker has dead-lettered it", func() (bool, error) {
 			ready, _, err := d.Client.Depth(d.Dead)
 			return ready == 64, err
@@ -84,7 +85,7 @@ func TestExportAndImportChangeNothing(t *testing.T) {
 	forBothDeadLetterQueues(t, func(d *fixture.Deployment) {
 		sent := fixture.EveryProperty("a")
 		sent.Body, sent.Headers = []byte("\x00\xff\x1b"), fixture.NewDeadLetter(d.Queue, "a", fixture.HeaderValues()).Headers
-		d.Must(d.Client.PublishTo(d.Ctx, d.Dead, sent))
+		d.PlantDeadLetters(sent)
 		sent.UserId, sent.Headers["x-rabbitonce-user-id"], sent.Headers["x-rabbitonce-cc"] = "", "somebody", []any{d.Queue}
 		file := filepath.Join(d.TempDir(), "backup")
 		d.RunDeadLetters("discard", "--all", "--yes", "--backup", file)
@@ -139,7 +140,7 @@ func TestDeadLettersInATerminal(t *testing.T) {
 	hostile.Body, hostile.Type = []byte("<script>"+escapes), escapes
 	order := fixture.NewDeadLetter(d.Queue, "order", amqp.Table{"x-rabbitonce-dead-at": time.Unix(0, 0).UTC().Format(time.RFC3339)})
 	order.Body = []byte(`{"currency":"EURO"}`)
-	d.Must(d.Client.PublishTo(d.Ctx, d.Dead, hostile, order))
+	d.PlantDeadLetters(hostile, order)
 	shell := func(line, want string) string {
 		t.Helper()
 		out := d.Paste(fixture.Env{"ADMIN_ADDR": "none", "TMPDIR": folder}, "cd "+folder+"; PATH=$PATH:/usr/bin:/bin; "+line, want)

@@ -21,7 +21,7 @@ func TestARetryAroundALostConfirmRepeatsNoWork(t *testing.T) {
 		return testkit.Action{Works: true, Close: r.Key == "booked"}
 	})
 	const unknownOutcomes = `rabbitonce_dead_letters_total{queue="{queue}",reason="unknown-outcome"}`
-	settings := fixture.DefaultPolicy().With(fixture.Env{"FORWARD_TIMEOUT": "3s"})
+	settings := fixture.Env{"FORWARD_TIMEOUT": "3s"}
 	r := d.Start(settings, d.WithoutBrake("the first messages fail"))
 	d.Publish("booked", "invalid")
 	d.WaitDepth(d.Dead, 2)

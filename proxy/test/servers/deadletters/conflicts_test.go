@@ -49,13 +49,12 @@ func wantBodies(d *fixture.Deployment, want ...string) {
 
 func TestEditingAResendRepeatsNothing(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []string{"queue", "reject"} {
+	for mode, settings := range map[string]fixture.Env{"queue": nil, "reject": rejecting} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
 			d := fixture.NewDeployment(t, nil)
 			d.Must(d.Client.Delete(d.Queue))
 			d.Must(d.Client.DeclareClassic(d.Queue, amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": d.Dead}))
-			settings := fixture.Env{"DEADLETTER_MODE": mode}
 			r := d.Start(settings)
 			publishConflict(r, `{"sent":1}`, `{"sent":2}`)
 

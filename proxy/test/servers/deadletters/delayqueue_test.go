@@ -135,7 +135,7 @@ func TestLookingInRejectModeSaysWhatWasRepublished(t *testing.T) {
 	t.Parallel()
 	l := newRetryLoop(t, true)
 
-	notes := l.lookFiveTimes(fixture.Env{"DEADLETTER_MODE": "reject"})
+	notes := l.lookFiveTimes(rejecting)
 	must.Contain(t, notes, "republished 10 message(s) to the end of "+l.delayQueue, "can read policies")
 
 	l.Must(l.Client.Bind(l.Queue, l.delayQueue, l.back))

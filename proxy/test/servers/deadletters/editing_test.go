@@ -52,7 +52,7 @@ func (s terminal) add(id, contentType, body string, headers amqp.Table) {
 		delete(dead.Headers, "x-rabbitonce-dead-id")
 	}
 
-	s.Must(s.Client.PublishTo(s.Ctx, s.Dead, dead))
+	s.PlantDeadLetters(dead)
 }
 
 // edit runs the action edit with a script as its editor. In the script, $COMMAND is the process of the action.
@@ -191,7 +191,7 @@ func TestDeadLetterActionsReportTruly(t *testing.T) {
 		"equal messages without IDs all count": func(s terminal) {
 			death := amqp.Table{"queue": s.Queue, "reason": "rejected", "time": time.Unix(1000, 0), "count": int64(1)}
 			twin := amqp.Publishing{Body: []byte("twin"), Headers: amqp.Table{"x-death": []any{death}}}
-			s.Must(s.Client.PublishTo(s.Ctx, s.Dead, twin, twin, twin))
+			s.PlantDeadLetters(twin, twin, twin)
 
 			s.enter(run+"$Q", "3 dead letter(s)")
 			must.Omit(s, s.enter(run+"list $Q", "3 dead letter(s)"), "more")

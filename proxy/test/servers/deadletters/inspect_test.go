@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -20,12 +21,15 @@ import (
 func TestInspectFindsAndKeepsDeadLetters(t *testing.T) {
 	t.Parallel()
 	forBothDeadLetterQueues(t, func(d *fixture.Deployment) {
-		rejected := fixture.NewDeadLetter(d.Queue, "4711", amqp.Table{"x-rabbitonce-status": int64(422), "x-rabbitonce-response": "no stock"})
+		deadAt := time.Now().UTC().Format(time.RFC3339)
+		rejected := fixture.NewDeadLetter(d.Queue, "4711", amqp.Table{
+			"x-rabbitonce-status": int64(422), "x-rabbitonce-response": "no stock", "x-rabbitonce-dead-at": deadAt,
+		})
 		unknown := fixture.NewDeadLetter(d.Queue, "other", amqp.Table{"x-rabbitonce-reason": "unknown-outcome"})
-		d.Must(d.Client.PublishTo(d.Ctx, d.Dead, rejected, unknown))
+		d.PlantDeadLetters(rejected, unknown)
 
 		out := d.WantCommand(nil, 0, "no stock", "inspect", d.Queue, "4711")
-		must.Contain(d, out, "rejected", "422", "2026-01-02T03:04:05Z")
+		must.Contain(d, out, "rejected", "422", deadAt)
 		d.WantCommand(nil, 0, `"to_do": "check whether the service processed`, "inspect", d.Queue, "other", "--json")
 		d.WantCommand(nil, 0, "no stock", "inspect", d.Queue, "4711", "--from", d.Dead)
 		absent := d.WantCommand(nil, 1, "No dead letter in", "inspect", d.Queue, "stock")
@@ -35,7 +39,7 @@ func TestInspectFindsAndKeepsDeadLetters(t *testing.T) {
 		d.Paste(nil, regexp.MustCompile("rabbitonce dead-letters retry [^`]*").FindString(out), "retried: 1")
 		d.Start().WaitLog("settled", "fate", "done")
 
-		d.Must(d.Client.PublishTo(d.Ctx, d.Dead, rejected))
+		d.PlantDeadLetters(rejected)
 		must.Omit(d, d.WantCommand(nil, 0, "has succeeded", "inspect", d.Queue, "4711"), "dead-letters retry")
 
 		withoutBroker := fixture.Env{"RABBITMQ_URL": d.UnreachableBroker()}
@@ -94,7 +98,7 @@ func TestASelectionSaysWhatItCannotDo(t *testing.T) {
 	damaged.Body = []byte("\x1f\x8b\x08")
 	brotli := fixture.NewDeadLetter(d.Queue, "brotli", nil)
 	brotli.ContentEncoding = "br"
-	d.Must(d.Client.PublishTo(d.Ctx, d.Dead, damaged, brotli, fixture.NewDeadLetter(d.Queue, "plain", nil)))
+	d.PlantDeadLetters(damaged, brotli, fixture.NewDeadLetter(d.Queue, "plain", nil))
 
 	const note = "2 dead letter(s) whose compressed body could not be searched"
 	d.WantCommand(nil, 0, note, "dead-letters", "list", d.Queue, "--text", "zipword")

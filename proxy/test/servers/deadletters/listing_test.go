@@ -107,8 +107,7 @@ func TestAdvisedDeletionSparesOtherBodies(t *testing.T) {
 	t.Parallel()
 	d := newPolicyDeployment(t, nil)
 	d.Service.Behave(fixture.Always(testkit.Action{Close: true}))
-	settings := fixture.Env{"FORWARD_ON_UNKNOWN": "deadletter"}
-	r := d.Start(settings)
+	r := d.Start()
 	d.Publish("x")
 	r.WaitMetric(`rabbitonce_dead_letters_total{queue="{queue}",reason="unknown-outcome"}`, 1)
 	for _, body := range []string{"second", "third"} {
@@ -123,7 +122,7 @@ func TestAdvisedDeletionSparesOtherBodies(t *testing.T) {
 	if refused.Code != 2 || !strings.Contains(refused.Out, "deleted: 0") || !strings.Contains(refused.Notes, "different events") {
 		t.Fatalf("without a choice: exit code %d", refused.Code)
 	}
-	advised := regexp.MustCompile("`([^`]*dead-letters done[^`]*)`").FindStringSubmatch(d.RunCommand(settings, "inspect", d.Queue, "x").Out)
+	advised := regexp.MustCompile("`([^`]*dead-letters done[^`]*)`").FindStringSubmatch(d.RunCommand(nil, "inspect", d.Queue, "x").Out)
 	if advised == nil {
 		t.Fatal("inspect does not say how to finish it")
 	}

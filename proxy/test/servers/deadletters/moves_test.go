@@ -76,7 +76,7 @@ func TestAMoveKeepsAnotherUsersID(t *testing.T) {
 	moveAsOperator := func() amqp.Delivery {
 		dead := fixture.NewDeadLetter(d.Queue, "a", nil)
 		dead.UserId = "guest"
-		d.Must(d.Client.PublishTo(d.Ctx, d.Dead, dead))
+		d.PlantDeadLetters(dead)
 		useUpReturns(d, 1)
 
 		login := fixture.Env{"RABBITMQ_USERNAME": user, "RABBITMQ_PASSWORD": "secret"}

@@ -93,7 +93,7 @@ func publishVariedDeadLetters(d *fixture.Deployment, count int) map[string]amqp.
 		all = append(all, dead)
 	}
 
-	d.Must(d.Client.PublishTo(d.Ctx, d.Dead, all...))
+	d.PlantDeadLetters(all...)
 	return byID
 }
 

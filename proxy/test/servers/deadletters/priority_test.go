@@ -76,7 +76,7 @@ func TestAnotherClientSeesThePriorityOfEveryCopy(t *testing.T) {
 		publishWithPriority(d, fixture.Message(id), priority)
 	}
 
-	replica := d.Start(fixture.Env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "3s", "RETRY_MAX_ATTEMPTS": "100"})
+	replica := d.Start(fixture.Retry500, fixture.Env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "3s", "RETRY_MAX_ATTEMPTS": "100"})
 	for id := range want {
 		replica.WaitLog("settled", "id", id, "fate", "parked")
 	}

@@ -7,6 +7,8 @@ import (
 	"rabbitonce/proxy/test/kit/must"
 )
 
+var rejecting = fixture.RetryPolicy.With(fixture.Env{"DEADLETTER_MODE": "reject"})
+
 // startRedrive starts the command and does not wait for it.
 func startRedrive(d *fixture.Deployment, settings fixture.Env, flags ...string) *fixture.Replica {
 	d.Helper()

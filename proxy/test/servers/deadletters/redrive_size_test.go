@@ -75,7 +75,7 @@ func TestRedriveMemory(t *testing.T) {
 	d := newLimitedDeployment(t, fixture.IDs("small", 1100)) // so that all large ones are requested at once
 	letter := fixture.NewDeadLetter(d.Queue, "large", amqp.Table{"x-rabbitonce-reason": "max-age"})
 	letter.Body = make([]byte, 100_000)
-	d.Must(d.Client.PublishTo(d.Ctx, d.Dead, slices.Repeat([]amqp.Publishing{letter}, 700)...))
+	d.PlantDeadLetters(slices.Repeat([]amqp.Publishing{letter}, 700)...)
 
 	// The hardest case, as on one core or a busy machine: reading competes with counting what was read.
 	oneThread := fixture.Env{"GOMAXPROCS": "1"}

@@ -20,9 +20,10 @@ func TestRedriveSelects(t *testing.T) {
 	d.Dead = d.Queue + ".shared"
 	d.Must(d.Client.DeclareQuorum(d.Dead, nil))
 	reason := func(r string) amqp.Table { return amqp.Table{"x-rabbitonce-reason": r} }
-	d.Must(d.Client.PublishTo(d.Ctx, d.Dead,
+	d.PlantDeadLetters(
 		fixture.NewDeadLetter("another", "x", nil), fixture.NewDeadLetter(d.Queue, "a", nil), fixture.NewDeadLetter(d.Queue, "b", reason("unknown-outcome")), fixture.Message("stranger"),
-		fixture.NewDeadLetter(d.Queue, "c", reason("max-age")), fixture.NewDeadLetter(d.Queue, "d,1", nil), fixture.NewDeadLetter(d.Queue, "e", nil)))
+		fixture.NewDeadLetter(d.Queue, "c", reason("max-age")), fixture.NewDeadLetter(d.Queue, "d,1", nil),
+		fixture.NewDeadLetter(d.Queue, "e", nil))
 	run := func(flags ...string) ([]string, fixture.RedriveSummary) {
 		t.Helper()
 		got := d.RedriveWith(fixture.Env{"DEADLETTER_QUEUE": "{queue}.shared"}, append([]string{d.Queue, "--json"}, flags...)...)

@@ -22,7 +22,7 @@ func TestRedriveInterrupted(t *testing.T) {
 	d := fixture.NewDeployment(t, nil)
 	all := fixture.IDs("a", 100)
 	d.PublishDeadLetters(all...)
-	d.Must(d.Client.PublishTo(d.Ctx, d.Dead, fixture.NewDeadLetter("another", "x", nil)))
+	d.PlantDeadLetters(fixture.NewDeadLetter("another", "x", nil))
 	command := startRedrive(d, nil, "--rate", "20")
 	d.Until("some are put back", func() (bool, error) {
 		ready, _, err := d.Client.Depth(d.Queue)

@@ -18,8 +18,7 @@ func TestSendingBackWarnsOfAMissingBinding(t *testing.T) {
 	t.Parallel()
 	d := fixture.NewDeployment(t, fixture.AfterWarmUp(fixture.Always(testkit.Action{Status: http.StatusUnprocessableEntity})))
 	topology := d.DeclareShopTopology()
-	settings := d.WithPolicies()
-	settings["DEADLETTER_MODE"] = "reject"
+	settings := d.WithPolicies().With(rejecting)
 	r := d.Start(settings)
 	r.WarmUp()
 	ids := []string{"a", "b", "c"}

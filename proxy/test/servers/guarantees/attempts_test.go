@@ -35,7 +35,7 @@ func TestG5AttemptsSurviveARestart(t *testing.T) {
 func TestG4BrokenConnectionIsUnknown(t *testing.T) {
 	t.Parallel()
 	d := fixture.Deploy(t, shared, fixture.First(testkit.Action{Reset: true}))
-	r := d.Start(takeover, retry)
+	r := d.Start(takeover, fixture.RetryPolicy)
 	d.Publish("a")
 	d.Answered("a")
 	r.WaitMetric(`rabbitonce_request_seconds_count{outcome="unknown",queue="{queue}"}`, 1)

@@ -39,7 +39,6 @@ func oddMessages(cc string) []amqp.Publishing {
 func TestG8RedriveRoundTrip(t *testing.T) {
 	t.Parallel()
 	d := fixture.Deploy(t, shared, fixture.Always(testkit.Action{Status: http.StatusBadRequest, Body: []byte("no")}))
-	d.Defaults = fixture.DefaultPolicy()
 	exchange, cc := d.Queue+".ex", d.Queue+".cc"
 	d.Declare(cc)
 	d.Must(d.Client.DeclareExchange(exchange, "topic"))

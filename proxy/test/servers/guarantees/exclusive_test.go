@@ -34,7 +34,7 @@ func TestG2DuplicateOnAnotherReplicaAtTheSameTime(t *testing.T) {
 // claim was sent. A process that was stopped between claim and POST would POST what another has done meanwhile.
 func TestG2StoppedBetweenClaimAndPOST(t *testing.T) {
 	t.Parallel()
-	d, stopped := stopBetweenClaimAndPOST(t, retry)
+	d, stopped := stopBetweenClaimAndPOST(t, fixture.RetryPolicy)
 
 	d.Answered("a")
 	d.Must(stopped.Resume())
@@ -47,7 +47,7 @@ func TestG2StoppedBetweenClaimAndPOST(t *testing.T) {
 // Catches: the same by default, where the process would POST what an operator may have retried meanwhile.
 func TestG2StoppedBetweenClaimAndPOSTUntilTheDeadLetter(t *testing.T) {
 	t.Parallel()
-	d, stopped := stopBetweenClaimAndPOST(t, fixture.DefaultPolicy())
+	d, stopped := stopBetweenClaimAndPOST(t, nil)
 
 	d.DeadLetter("a", "unknown-outcome")
 	d.Must(stopped.Resume())
@@ -79,7 +79,7 @@ func stopBetweenClaimAndPOST(t *testing.T, policy fixture.Env) (*fixture.Deploym
 // would be POSTed.
 func TestG2StoppedDuringThePOST(t *testing.T) {
 	t.Parallel()
-	d, stopped := stopDuringThePOST(t, retry)
+	d, stopped := stopDuringThePOST(t, fixture.RetryPolicy)
 
 	d.Answered("a")
 	d.Must(stopped.Resume())
@@ -96,7 +96,7 @@ func TestG2StoppedDuringThePOST(t *testing.T) {
 // Catches: the same by default, where the failure would reopen the record of a dead letter.
 func TestG2StoppedDuringThePOSTUntilTheDeadLetter(t *testing.T) {
 	t.Parallel()
-	d, stopped := stopDuringThePOST(t, fixture.DefaultPolicy())
+	d, stopped := stopDuringThePOST(t, nil)
 
 	d.DeadLetter("a", "unknown-outcome")
 	d.Must(stopped.Resume())

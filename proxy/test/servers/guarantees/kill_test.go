@@ -75,7 +75,7 @@ func TestG1KillThenRetry(t *testing.T) {
 	for _, point := range killPoints() {
 		t.Run(point.name, func(t *testing.T) {
 			t.Parallel()
-			d, published := point.crash(t, retry)
+			d, published := point.crash(t, fixture.RetryPolicy)
 			switch {
 			case point.known:
 				d.Settled()
@@ -105,7 +105,7 @@ func TestG4KillThenDeadLetter(t *testing.T) {
 	for _, point := range killPoints() {
 		t.Run(point.name, func(t *testing.T) {
 			t.Parallel()
-			d, _ := point.crash(t, fixture.DefaultPolicy())
+			d, _ := point.crash(t, nil)
 			if point.known {
 				d.Settled()
 				d.Once("a")
@@ -151,20 +151,18 @@ func TestG1KillWhileDeadLettering(t *testing.T) {
 			d := fixture.Deploy(t, shared, fixture.Always(testkit.Action{Status: 400}))
 			l := d.NewProxies()
 			barrier := point.barrier(d, l)
-			// By default the first case ends as the others do, without a second POST: the 400 was never recorded.
-			settings := fixture.DefaultPolicy()
 			undead := l.Store.Barrier(testkit.ToServer, d.OnRecord("undead", "a")) // it follows an ack that was written
-			killed := d.Start(l.Env, takeover, settings)
+			killed := d.Start(l.Env, takeover)
 			d.Publish("a")
 			killed.KillAt(barrier)
 			undead.Drop()
-			d.Start(takeover, settings)
+			d.Start(takeover)
 			letters := d.DeadLetters(point.letters)
 			d.Settled()
 			d.Posts("a", 1)
 			reason := "rejected"
 			if point.name == "before dead is recorded" {
-				reason = "unknown-outcome"
+				reason = "unknown-outcome" // the 400 was never recorded
 			}
 			d.DeadLettersAre(letters, "a", reason)
 			d.NoDeadLetters() // no more of them

@@ -37,14 +37,11 @@ var takeover = fixture.Env{"FORWARD_TIMEOUT": requestTimeout.String(), "DEDUP_LE
 // single lets a replica hold one delivery, so that the next one goes to another replica.
 var single = fixture.Env{"PREFETCH": "1", "FORWARD_CONCURRENCY": "1"}
 
-// retry is the policy of a service that skips repeats.
-var retry = fixture.Env{"FORWARD_ON_UNKNOWN": "retry"}
-
 // underBothPolicies runs a test in parallel under the default policy and under retry.
 func underBothPolicies(t *testing.T, test func(t *testing.T, policy fixture.Env)) {
 	t.Parallel()
 
-	for name, policy := range map[string]fixture.Env{"default": fixture.DefaultPolicy(), "retry": retry} {
+	for name, policy := range map[string]fixture.Env{"default": nil, "retry": fixture.RetryPolicy} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(t, policy)

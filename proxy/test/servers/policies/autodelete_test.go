@@ -59,7 +59,7 @@ func TestAutoDeleteQueueIsKept(t *testing.T) {
 			t.Parallel()
 			d := fixture.NewDeployment(t, nil)
 			d.Redeclare(d.Queue, d.Client.DeclareAutoDelete, c.arguments)
-			r := d.Start(fixture.Env{"ORDERING": c.ordering, "RETRY_HOLD": "20ms"})
+			r := d.Start(fixture.RetryPolicy, fixture.Env{"ORDERING": c.ordering, "RETRY_HOLD": "20ms"})
 			r.WaitConsuming()
 			warnsOf(r, c.ordering, "without auto-delete")
 			d.Service.Stop()
@@ -89,7 +89,7 @@ func TestCheckWarnsOfQueuesThatLoseMessages(t *testing.T) {
 			arguments, remedy = nil, "a second policy would replace the first"
 		}
 		d.Redeclare(d.Queue, d.Client.DeclareQuorum, arguments)
-		warnsOf(d.Start(fixture.Env{"ORDERING": "queue"}), "queue", remedy)
+		warnsOf(d.Start(ordered), "queue", remedy)
 	})
 	t.Run("a queue that expires, and dead letters that vanish", func(t *testing.T) {
 		d := fixture.NewDeployment(t, fixture.Always(testkit.Action{Status: 400}))

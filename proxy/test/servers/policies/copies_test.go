@@ -26,6 +26,7 @@ func TestARetryKeepsItsPriority(t *testing.T) {
 		}
 		return testkit.Action{}
 	})
+	d.Defaults = fixture.Retry500
 	d.Redeclare(d.Queue, d.Client.DeclareClassic, amqp.Table{"x-max-priority": 9})
 	urgent, backlog := fixture.Message("urgent"), fixture.IDs("backlog", 20)
 	urgent.Priority = 9
@@ -63,6 +64,7 @@ func TestCopiesTakeThousandsOfHeaders(t *testing.T) {
 		}
 		return testkit.Action{}
 	})
+	d.Defaults = fixture.Retry500
 	for _, id := range []string{"retried", "rejected"} {
 		m := fixture.Message(id)
 		m.Headers = amqp.Table{}

@@ -81,7 +81,7 @@ func TestARefreshParksNoRetryAgain(t *testing.T) {
 	t.Parallel()
 	d := fixture.NewDeployment(t, fixture.First(testkit.Action{Status: http.StatusInternalServerError}))
 	makeExpiring(d)
-	r := d.Start(fixture.Env{"RETRY_BACKOFF": "20s"})
+	r := d.Start(fixture.Retry500, fixture.Env{"RETRY_BACKOFF": "20s"})
 	d.Publish("a")
 	d.Answered("a")
 	if samples, err := r.Metrics(d.Ctx); err != nil || samples[`rabbitonce_deliveries_total{outcome="parked",queue="`+d.Queue+`"}`] > 1 {
@@ -130,7 +130,7 @@ func TestAnUnconsumedQueueIsKeptAlive(t *testing.T) {
 		orders := fixture.IDs("order", 50)
 		d.Publish(orders...)
 		d.Service.Stop()
-		r := d.Start(fixture.Env{"ORDERING": "queue", "PREFETCH": "40", "FORWARD_TIMEOUT": "10s"})
+		r := d.Start(ordered, fixture.Env{"PREFETCH": "40", "FORWARD_TIMEOUT": "10s"})
 		if outlast(d, r) {
 			r.Terminate()
 			kept := d.Drain(d.Queue)

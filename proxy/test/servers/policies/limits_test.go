@@ -43,7 +43,7 @@ func TestRedriveUnderAByteLimit(t *testing.T) {
 				dead.Body = tracedMessage(id, bodySize).Body
 				deadLetters = append(deadLetters, dead)
 			}
-			d.Must(d.Client.PublishTo(d.Ctx, d.Dead, deadLetters...))
+			d.PlantDeadLetters(deadLetters...)
 
 			r := d.Start(fixture.Env{"FORWARD_CONCURRENCY": "1", "PREFETCH": "1"})
 			r.WaitConsuming()

@@ -13,6 +13,12 @@ import (
 	"rabbitonce/proxy/test/kit/fixture"
 )
 
+// Both options refuse the default of FORWARD_ON_UNKNOWN.
+var (
+	ordered   = fixture.RetryPolicy.With(fixture.Env{"ORDERING": "queue"})
+	rejecting = fixture.RetryPolicy.With(fixture.Env{"DEADLETTER_MODE": "reject"})
+)
+
 // underPolicy sets the deployment's policy on the queues whose names are that of the deployment's queue followed by this pattern.
 func underPolicy(d *fixture.Deployment, suffix string, definition fixture.Object) {
 	d.Helper()

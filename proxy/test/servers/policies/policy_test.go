@@ -44,7 +44,7 @@ func TestBegunWorkOutlivesTheQueuesTTL(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := fixture.NewDeployment(t, fixture.Always(testkit.Action{Status: http.StatusInternalServerError}))
-			settings := fixture.Env{"RETRY_BACKOFF": "4s", "RETRY_HOLD": "4s", "RETRY_MAX_ATTEMPTS": "99"}
+			settings := fixture.Retry500.With(fixture.Env{"RETRY_BACKOFF": "4s", "RETRY_HOLD": "4s", "RETRY_MAX_ATTEMPTS": "99"})
 			var r *fixture.Replica
 			if strings.HasPrefix(name, "policy") {
 				underPolicy(d, "$", fixture.Object{"message-ttl": 2000})
@@ -67,7 +67,7 @@ func TestAnExpiringWaitQueueIsAvoided(t *testing.T) {
 	t.Parallel()
 	d := fixture.NewDeployment(t, fixture.First(testkit.Action{Status: http.StatusInternalServerError}))
 	underPolicy(d, `\.wait`, fixture.Object{"expires": 3000})
-	settings := fixture.Env{"RETRY_BACKOFF": "8s", "RETRY_HOLD": "1s"}
+	settings := fixture.Retry500.With(fixture.Env{"RETRY_BACKOFF": "8s", "RETRY_HOLD": "1s"})
 	r := d.Start(settings, d.WithPolicies())
 	namesDanger(r, settings, "refuse", d.Queue+".wait.8s", "expires")
 	d.Publish("a")
@@ -101,16 +101,15 @@ func TestARejectWaitsForARoute(t *testing.T) {
 	d := fixture.NewDeployment(t, fixture.ForPrefix("bad", testkit.Action{Status: http.StatusBadRequest}))
 	d.Must(d.Client.DeclareExchange(d.Queue, "fanout"))
 	underPolicy(d, "$", fixture.Object{"dead-letter-exchange": d.Queue})
-	settings := fixture.Env{"DEADLETTER_MODE": "reject"}
-	r := d.Start(settings, d.WithPolicies())
-	namesDanger(r, settings, "refuse", d.Queue, "dead-letter-exchange")
+	r := d.Start(rejecting, d.WithPolicies())
+	namesDanger(r, rejecting, "refuse", d.Queue, "dead-letter-exchange")
 	d.Publish("bad", "good")
 	d.Answered("good")
 	r.WaitMissing("leads to no queue")
 	r.Terminate()
 	d.Must(d.Client.Bind(d.Dead, "", d.Queue))
 	underPolicy(d, `(\.dead)?$`, fixture.Object{"dead-letter-exchange": d.Queue, "max-length": 9})
-	namesDanger(d.Start(settings, d.WithPolicies()), settings, "warn", d.Dead, "max-length")
+	namesDanger(d.Start(rejecting, d.WithPolicies()), rejecting, "warn", d.Dead, "max-length")
 	if letters := d.DeadLetters(1); len(letters) != 1 || letters[0].MessageId != "bad" {
 		t.Errorf("dead letters: %v", letters)
 	}

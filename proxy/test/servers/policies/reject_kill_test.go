@@ -34,8 +34,6 @@ func takeRejected(d *fixture.Deployment, graveyard, id string) amqp.Delivery {
 	return l
 }
 
-var rejecting = fixture.Env{"DEADLETTER_MODE": "reject"}
-
 // Catches: a reject before the record, or a record deleted before the broker has the reject: the redelivery would be POSTed again.
 func TestKillBetweenRecordAndReject(t *testing.T) {
 	t.Parallel()

@@ -19,7 +19,7 @@ import (
 const publishedKey = "order.created"
 
 // rejectingAfterAWait rejects a failing message once it has passed a wait queue.
-var rejectingAfterAWait = fixture.Env{"DEADLETTER_MODE": "reject", "RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s", "RETRY_MAX_ATTEMPTS": "2"}
+var rejectingAfterAWait = rejecting.With(fixture.Env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s", "RETRY_MAX_ATTEMPTS": "2"})
 
 // withKeyedExchanges binds the source queue, and the returned queue behind its dead-letter exchange, by publishedKey.
 func withKeyedExchanges(d *fixture.Deployment, kind string) (failed string) {

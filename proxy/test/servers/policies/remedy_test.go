@@ -54,7 +54,7 @@ func TestPolicyRemediesKeepTheOtherKeys(t *testing.T) {
 	graveyard := d.Queue + "-graveyard"
 	d.Declare(graveyard)
 	underPolicy(d, "$", fixture.Object{"dead-letter-exchange": "", "dead-letter-routing-key": graveyard})
-	if command := advisedPolicyCommand(d, fixture.Env{"ORDERING": "queue"}); command != "" {
+	if command := advisedPolicyCommand(d, ordered); command != "" {
 		t.Fatalf("without knowing the policy in force, check advises: %s", command)
 	}
 
@@ -69,7 +69,7 @@ func TestPolicyRemediesKeepTheOtherKeys(t *testing.T) {
 	underPolicy(d, "$", definition)
 	d.Manage(http.MethodPut, "operator-policies/%2F/"+d.Queue,
 		fixture.Object{"pattern": "^" + d.Dead + "$", "definition": fixture.Object{"message-ttl": 3_600_000, "max-length": 200}, "priority": -3}, nil)
-	settings := fixture.Env{"ORDERING": "queue", "RABBITMQ_MANAGEMENT_URL": d.Broker.ManagementURL}
+	settings := ordered.With(d.WithPolicies())
 	var followed []string
 	for command := advisedPolicyCommand(d, settings); command != ""; command = advisedPolicyCommand(d, settings) {
 		if slices.Contains(followed, command) {
@@ -99,7 +99,7 @@ func TestAnAdvisedPolicyYieldsToTheUsersOwn(t *testing.T) {
 	d := fixture.NewDeployment(t, nil)
 	d.Redeclare(d.Queue, d.Client.DeclareQuorum, nil)
 	d.Must(d.Client.Delete(d.Dead))
-	settings := fixture.Env{"ORDERING": "queue", "RABBITMQ_MANAGEMENT_URL": d.Broker.ManagementURL}
+	settings := ordered.With(d.WithPolicies())
 	command := advisedPolicyCommand(d, settings)
 	if (command != "") != d.HasDefaultLimit() {
 		t.Fatalf("check advises %q", command)

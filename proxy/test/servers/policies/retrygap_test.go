@@ -26,7 +26,7 @@ func (r routing) asChecklistUser() fixture.Env {
 	r.Grant(r.Queue, "/", fixture.Permissions{Configure: own, Write: `^amq\.default$`, Read: own})
 
 	login := fixture.Env{"RABBITMQ_URL": "amqp://" + r.Queue + ":narrow@" + r.Broker.Addr + "/"}
-	return r.Settings(r.WithPolicies(), fixture.DefaultPolicy(), login)
+	return r.Settings(r.WithPolicies(), login)
 }
 
 // awaitPrinted repeats check until it says something that matches, because the API takes some seconds to name a new policy.

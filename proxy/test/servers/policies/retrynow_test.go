@@ -40,7 +40,8 @@ func newRetryNowTest(t *testing.T) retryNowTest {
 		kind, _, _ := strings.Cut(r.Key, "-")
 		return firstAnswers[kind]
 	})
-	d.Defaults = d.WithoutBrake("every message fails before any succeeds, and must then wait in the same wait queue")
+	noBrake := d.WithoutBrake("every message fails before any succeeds, and must then wait in the same wait queue")
+	d.Defaults = noBrake.With(fixture.Retry500)
 
 	return retryNowTest{Deployment: d, waitQueue: d.Queue + ".wait.1h"}
 }
@@ -100,6 +101,7 @@ func TestRetryNowBesideThePreviousRelease(t *testing.T) {
 	t.Parallel()
 	older := fixture.BuildCommit(t, testkit.ReleasedCommit)
 	s := newRetryNowTest(t)
+	s.Defaults = s.Defaults.With(fixture.RetryPolicy) // so that an unknown outcome waits too
 
 	// Each version writes its own records and copies, and then both consume.
 	var retries, keptWaiting []string

@@ -27,7 +27,7 @@ func passThroughAWaitQueue(d *fixture.Deployment, m amqp.Publishing) {
 	d.Helper()
 	paused := make(chan struct{})
 	d.Service.Behave(fixture.Always(testkit.Action{Wait: paused, Status: http.StatusInternalServerError}))
-	r := d.Start(fixture.Env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s"})
+	r := d.Start(fixture.Retry500, fixture.Env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "1s"})
 	m.Expiration = "3600000" // so the pause moves it
 	publishKeyed(d, m)
 	d.Begun(m.MessageId, 1)

@@ -196,7 +196,7 @@ func (r routing) routeSettings(rejects, withAPI bool) fixture.Env {
 		settings = r.asReader()
 	}
 	if rejects {
-		settings["DEADLETTER_MODE"] = "reject"
+		settings = settings.With(rejecting)
 	}
 	return settings
 }

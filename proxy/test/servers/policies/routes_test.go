@@ -365,7 +365,7 @@ func TestARejectWaitsForTheFirstReading(t *testing.T) {
 		proxy.ServeHTTP(w, request)
 	}))
 	t.Cleanup(front.Close)
-	settings := fixture.Env{"DEADLETTER_MODE": "reject", "RABBITMQ_MANAGEMENT_URL": front.URL}
+	settings := rejecting.With(fixture.Env{"RABBITMQ_MANAGEMENT_URL": front.URL})
 
 	r.wantDangers(settings, "fail queue orders: policies have not been read yet")
 	replica := r.Start(settings)

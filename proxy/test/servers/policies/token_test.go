@@ -49,7 +49,7 @@ func testRenewedTokens(d *fixture.Deployment) {
 	d.Service.Behave(fixture.Always(testkit.Action{Status: http.StatusTooManyRequests}))
 	file := newPasswordFile(d, signToken("shop", tokenLifetime))
 	file.keepFresh(tokenLifetime)
-	p := d.StartSender(file.settings(), fixture.Env{"ORDERING": "queue", "RETRY_BACKOFF": "1s"})
+	p := d.StartSender(file.settings(), ordered, fixture.Env{"RETRY_BACKOFF": "1s"})
 
 	orders := fixture.IDs("order", *tokenLifetimes)
 	for _, id := range orders {

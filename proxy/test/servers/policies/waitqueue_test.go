@@ -37,6 +37,7 @@ func wantNumbered(d *fixture.Deployment, ids ...string) {
 func TestAPriorityDelaysNoOtherRetry(t *testing.T) {
 	t.Parallel()
 	d := fixture.NewDeployment(t, fixture.First(testkit.Action{Status: http.StatusInternalServerError}))
+	d.Defaults = fixture.Retry500
 	replica := d.Start(fixture.Env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "5s", "FORWARD_CONCURRENCY": "1"})
 	d.Publish("ordinary")
 	replica.WaitSettled("parked", 1)
@@ -70,6 +71,7 @@ func TestDeadLetterAfterRoundsThroughAWaitQueue(t *testing.T) {
 	t.Parallel()
 	const attempts = 6
 	d := fixture.NewDeployment(t, fixture.AfterWarmUp(fixture.Always(testkit.Action{Status: http.StatusInternalServerError})))
+	d.Defaults = fixture.Retry500
 	// The queue's own way out leads nowhere: what takes it is lost in silence.
 	d.Queue += ".own"
 	d.Dead = d.Queue + ".dead"
@@ -125,6 +127,7 @@ func inTurn(d *fixture.Deployment, id string, n int) {
 func TestWaitQueueKeepsAMessageWhileItsSourceQueueIsMissing(t *testing.T) {
 	t.Parallel()
 	d := fixture.NewDeployment(t, fixture.Always(testkit.Action{Status: http.StatusInternalServerError}))
+	d.Defaults = fixture.Retry500
 	// The worker reads it when the wait queue is declared. What others declare meanwhile does no harm.
 	d.Ctl("eval", "application:set_env(rabbit, dead_letter_worker_publisher_confirm_timeout, 5000).")
 	r := d.Start(fixture.Env{"RETRY_HOLD": "200ms", "RETRY_BACKOFF": "5s", "RETRY_MAX_ATTEMPTS": "100"})

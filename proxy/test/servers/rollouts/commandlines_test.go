@@ -92,7 +92,8 @@ func runCommandLines(t *testing.T, binary *testkit.Binary, dashes string) (endin
 	folder := t.TempDir()
 	d.Must(os.WriteFile(filepath.Join(folder, "shop.env"), []byte("LOG_LEVEL=info\n"), 0o600))
 	d.Must(os.WriteFile(filepath.Join(folder, "body.json"), []byte(`{"corrected":true}`), 0o600))
-	settings := d.Settings(r.AdminEnv(), fixture.Env{"HEALTH_ADDR": strings.TrimPrefix(r.HealthURL, "http://")})
+	// The two versions have different default policies, which decide what a retry leaves out.
+	settings := d.Settings(fixture.RetryPolicy, r.AdminEnv(), fixture.Env{"HEALTH_ADDR": strings.TrimPrefix(r.HealthURL, "http://")})
 
 	lines, err := os.ReadFile("testdata/command_lines.txt")
 	d.Must(err)

@@ -52,6 +52,7 @@ func openMigrationGuide(d *fixture.Deployment, topology fixture.ShopTopology, sh
 			// as in the recipe
 			"RABBITMQ_MANAGEMENT_URL": d.Broker.ManagementURL,
 			"FORWARD_URL":             shopURL + "/orders.php",
+			"FORWARD_ON_UNKNOWN":      "retry",
 			"FORWARD_STATUS_DONE":     "204",
 			"DEDUP_ID_FROM":           "message-id",
 

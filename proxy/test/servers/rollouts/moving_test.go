@@ -99,6 +99,7 @@ func newBrokerMove(t *testing.T) *brokerMove {
 
 	m := &brokerMove{target: fixture.StartBroker(t, testkit.BrokerOptions{Management: true, Plugins: plugins})}
 	m.Deployment = fixture.NewDeploymentOn(t, source, fixture.Shared.Redis, m.answer)
+	m.Defaults = fixture.RetryPolicy
 	m.settings = fixture.Env{
 		"DEDUP_PREFIX": m.Queue, "FORWARD_TIMEOUT": "10s", "RETRY_BACKOFF": "15s", "RETRY_MAX_ATTEMPTS": "100",
 	}

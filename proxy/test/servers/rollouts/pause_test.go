@@ -82,7 +82,13 @@ func TestAPauseOfAllOutlastsOutages(t *testing.T) {
 		const user = "--user rabbitonce on >secret ~rabbitonce:* -@all +evalsha +eval +get +set +del +time +ping +wait"
 		redis := fixture.New(t).StartRedis(testkit.RedisOptions{Args: strings.Fields(user)})
 		settings := fixture.Env{"REDIS_USERNAME": "rabbitonce", "REDIS_PASSWORD": "secret", "DEDUP_PREFIX": "rabbitonce"}
-		pauseThroughTroubles(fixture.NewDeploymentOn(t, broker, redis, busy), settings, redis)
+
+		// The replicas die together with Redis, so what they had received is in doubt. Its only request may be flagged.
+		d := fixture.NewDeploymentOn(t, broker, redis, busy)
+		d.Defaults = fixture.RetryPolicy
+		for _, id := range pauseThroughTroubles(d, settings, redis) {
+			d.Posts(id, 1)
+		}
 	})
 
 	t.Run("PostgreSQL", func(t *testing.T) {
@@ -93,11 +99,13 @@ func TestAPauseOfAllOutlastsOutages(t *testing.T) {
 		d.Must(err)
 
 		settings := fixture.Env{"DEDUP_STORE": "sql", "DEDUP_URL": claims.ReaderURL(claims.Addr), "REDIS_URL": ""}
-		pauseThroughTroubles(d, settings, own.Server(testkit.PostgreSQL))
+		orders := pauseThroughTroubles(d, settings, own.Server(testkit.PostgreSQL))
+		d.Once(orders...)
 	})
 }
 
-func pauseThroughTroubles(d *fixture.Deployment, settings fixture.Env, store testkit.Restartable) {
+// pauseThroughTroubles returns the orders, once all are answered.
+func pauseThroughTroubles(d *fixture.Deployment, settings fixture.Env, store testkit.Restartable) []string {
 	start := func() *fixture.Replica { return d.Launch(d.Binary, d.Settings(settings)) }
 	d.Ctl("set_policy", "limit", "^"+d.Queue+"$", `{"delivery-limit": 5}`)
 	ageReplicaList(d, settings)
@@ -160,15 +168,14 @@ func pauseThroughTroubles(d *fixture.Deployment, settings fixture.Env, store tes
 	d.Service.Behave(fixture.Always(testkit.Action{}))
 	operate(d, settings, "resume QUEUE --all-replicas", 0, "no pause")
 	d.Answered(orders...)
-	for _, id := range orders {
-		d.Posts(id, 1) // it may be flagged, because the replicas have died together with Redis
-	}
 	d.NoDeadLetters()
 
 	// The store loses the resume, and the replicas write that back too.
 	d.Eventually("the rollback", func() error { return memos.Put(d.Ctx, "pause", pauseText, time.Hour) })
 	awaitMemo(pauseText)
 	operate(d, settings, "replicas QUEUE", 0, "no pause")
+
+	return orders
 }
 
 func TestAReplicaWithAnotherPrefixIsReported(t *testing.T) {

@@ -44,6 +44,7 @@ func jobsBesideReleased(t *testing.T, released *testkit.Binary) {
 // rollBackWithJobs leaves the work queue without a consumer. Its messages must return and end as their records say.
 func rollBackWithJobs(t *testing.T, released *testkit.Binary) {
 	d := fixture.NewDeployment(t, fixture.AcceptFirstJob)
+	d.Defaults = fixture.RetryPolicy // a silent job is sent again
 	shortenWorkQueueTTL(d, 3*time.Second)
 	r := startJobsAndPause(d)
 	for _, word := range fixture.ReportWords {

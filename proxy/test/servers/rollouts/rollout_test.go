@@ -95,6 +95,7 @@ func handOverVersions(t *testing.T, from, to *testkit.Binary) {
 func serveWhatAnotherVersionLeft(t *testing.T, first, second *testkit.Binary) {
 	statuses := map[string]int{"delayed": http.StatusInternalServerError, "rejected": http.StatusUnprocessableEntity}
 	d := fixture.NewDeployment(t, func(r testkit.Received) testkit.Action { return testkit.Action{Status: statuses[r.Key]} })
+	d.Defaults = fixture.Retry500
 	topology := d.DeclareShopTopology()
 	settings := fixture.Env{"RETRY_HOLD": "1s", "RETRY_BACKOFF": "5s", "RETRY_MAX_ATTEMPTS": "100"}
 	publish := func() {
@@ -181,7 +182,8 @@ func killMixedVersions(t *testing.T, versions ...*testkit.Binary) {
 	}
 }
 
+// redriveAs names the policy under which a redrive leaves no unknown outcome out.
 func redriveAs(d *fixture.Deployment, binary *testkit.Binary, flags ...string) {
 	d.Helper()
-	d.Launch(binary, d.Settings(), append([]string{"redrive", d.Queue}, flags...)...).Exits(0)
+	d.Launch(binary, d.Settings(fixture.RetryPolicy), append([]string{"redrive", d.Queue}, flags...)...).Exits(0)
 }

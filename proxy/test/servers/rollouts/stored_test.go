@@ -46,7 +46,7 @@ func mendReleasedDeadLetters(t *testing.T, released *testkit.Binary) {
 	r.Terminate()
 
 	d.Service.Behave(fixture.Always(testkit.Action{Status: http.StatusOK}))
-	r = d.Start(fixture.Env{"FORWARD_ON_UNKNOWN": "deadletter"})
+	r = d.Start()
 
 	var listing fixture.Listing
 	d.Must(json.Unmarshal([]byte(d.RunDeadLetters("list", "--status", "422", "--since", "1h", "--json")), &listing))

@@ -106,7 +106,7 @@ func TestOpenAPIBatches(t *testing.T) {
 
 	publishFullMessage(d)
 	d.PublishMessages(fixture.Text("binary", "\xff\xd8"), fixture.Text("empty", ""), fixture.Text("", "no ID"))
-	r := d.Start(fixture.Env{"FORWARD_BATCH": "10", "DEDUP_ON_MISSING_ID": "forward"})
+	r := d.Start(fixture.RetryPolicy, fixture.Env{"FORWARD_BATCH": "10", "DEDUP_ON_MISSING_ID": "forward"})
 	r.WaitOutcomes(map[string]float64{"done": 3, "dead_letter": 1})
 
 	sent := ""
@@ -318,7 +318,7 @@ func TestOpenAPIValidationCanFail(t *testing.T) {
 	routes := http.NewServeMux()
 	routes.HandleFunc("POST /batches", respondWith(http.StatusUnprocessableEntity))
 	nextPost := serveDescribed(d, "/batches", routes)
-	r := d.Start(fixture.Env{"FORWARD_BATCH": "10"})
+	r := d.Start(fixture.RetryPolicy, fixture.Env{"FORWARD_BATCH": "10"})
 	d.PublishMessages(fixture.Text("one", "body"))
 
 	const handler, admin = "handler-api.yaml", "admin-api.yaml"

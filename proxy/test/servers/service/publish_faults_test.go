@@ -163,6 +163,7 @@ func (i *inbox) wantOnce(t *testing.T, keys []string, suffix string) {
 func outboundChain(t *testing.T, broker *testkit.Broker) {
 	redis := fixture.New(t).StartRedis(testkit.RedisOptions{Args: []string{"--appendonly", "yes", "--appendfsync", "always"}})
 	a, b := fixture.NewDeploymentOn(t, broker, redis, nil), fixture.NewDeploymentOn(t, broker, redis, nil)
+	a.Defaults, b.Defaults = fixture.RetryPolicy, fixture.RetryPolicy
 	quick := fixture.Env{
 		"DEDUP_LEASE": "3s", "FORWARD_TIMEOUT": "2s", "RETRY_BACKOFF": "100ms", "RETRY_HOLD": "1m", "FORWARD_CONCURRENCY": "4",
 		"RETRY_MAX_ATTEMPTS": "1000", "FORWARD_UNKNOWN_MAX": "1000", // a lease or timeout that is missed only costs a repeat

@@ -149,7 +149,7 @@ func TestRefusedWhileTheBodyIsSent(t *testing.T) {
 		_, _ = io.WriteString(connection, "HTTP/1.1 413 Too Large\r\nContent-Length: 8\r\nConnection: close\r\n\r\nat most!")
 		// What comes after that is not read: closing is a reset.
 	})
-	d.Start(fixture.Env{"FORWARD_URL": peer.url(), "FORWARD_ON_UNKNOWN": "deadletter"})
+	d.Start(fixture.Env{"FORWARD_URL": peer.url()})
 	large := amqp.Publishing{MessageId: "a", Body: bytes.Repeat([]byte("large "), 1<<20)}
 	d.Must(d.Client.PublishTo(d.Ctx, d.Queue, large))
 	l := d.DeadLetters(1)[0]

@@ -8,30 +8,16 @@ import (
 	"testing"
 	"time"
 
-	amqp "github.com/rabbitmq/amqp091-go"
-
 	"rabbitonce/proxy/test/kit/fixture"
 	"rabbitonce/proxy/test/kit/must"
 	"rabbitonce/proxy/test/kit/testkit"
 )
 
-// addRecentDeadLetters adds dead letters that a redrive does not leave out for their age.
-func addRecentDeadLetters(d *fixture.Deployment, ids ...string) {
-	d.Helper()
-	recent := amqp.Table{"x-rabbitonce-dead-at": time.Now().Add(-time.Minute).UTC().Format(time.RFC3339)}
-
-	var letters []amqp.Publishing
-	for _, id := range ids {
-		letters = append(letters, fixture.NewDeadLetter(d.Queue, id, recent))
-	}
-	d.Must(d.Client.PublishTo(d.Ctx, d.Dead, letters...))
-}
-
 func TestARedriveKeepsWithinAPolicysLength(t *testing.T) {
 	d := deploy(t, fixture.Always(testkit.Action{Delay: 400 * time.Millisecond}))
 	d.SetPolicy(d.Queue, fixture.Object{"max-length": 50})
 	ids := fixture.IDs("a", 200)
-	addRecentDeadLetters(d, ids...)
+	d.PublishDeadLetters(ids...)
 	d.Start().WaitConsuming()
 
 	must.Equal(t, "exit code", 0, d.RunCommand(nil, "redrive", d.Queue).Code)
@@ -44,7 +30,7 @@ func TestRetryNowRefusesUnderAPolicysLength(t *testing.T) {
 	d.Publish(ids...)
 
 	// Without the brake, every message gets its first attempt, and then waits for longer than the test.
-	settings := fixture.Env{"FORWARD_BRAKE_AFTER": "0", "RETRY_BACKOFF": "1h"}
+	settings := fixture.Retry500.With(fixture.Env{"FORWARD_BRAKE_AFTER": "0", "RETRY_BACKOFF": "1h"})
 	d.Start(settings)
 	d.PostsBegun(len(ids))
 	d.Until("all retries wait", func() (bool, error) { // their queue may not exist yet

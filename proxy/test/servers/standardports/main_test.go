@@ -75,12 +75,9 @@ func brokerOptions(dir string) (options testkit.BrokerOptions, err error) {
 	return testkit.BrokerOptions{Port: 5672, Management: true, ManagementPort: 15672, Config: config}, nil
 }
 
-// deploy returns a deployment with the default policy.
 func deploy(t *testing.T, behaviour testkit.Behaviour) *fixture.Deployment {
 	t.Helper()
 	t.Parallel()
 
-	d := fixture.Deploy(t, fixture.Shared.Servers, behaviour)
-	d.Defaults = fixture.DefaultPolicy()
-	return d
+	return fixture.Deploy(t, fixture.Shared.Servers, behaviour)
 }

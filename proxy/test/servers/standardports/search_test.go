@@ -107,7 +107,7 @@ func TestAnotherServerGetsNoPassword(t *testing.T) {
 
 	wantQuietWork(d, settings, "policies are unchecked")
 	d.WantCheck(settings, 0, [][]string{{"info", "another server answers"}})
-	addRecentDeadLetters(d, "b")
+	d.PublishDeadLetters("b")
 	must.Equal(t, "exit code", 0, d.RunCommand(settings, "redrive", d.Queue).Code)
 
 	must.Equal(t, "asked", true, server.requests.Load() > 0)

@@ -59,8 +59,7 @@ func TestABulkRetryLeavesOutWhatPrecedesALoss(t *testing.T) {
 		}
 		return testkit.Action{Works: true}
 	})
-	settings := fixture.DefaultPolicy()
-	r := d.Start(settings)
+	r := d.Start()
 	d.Publish("before")
 	d.WaitDepth(d.Dead, 1)
 	d.Until("a marker", func() (bool, error) {
@@ -74,13 +73,13 @@ func TestABulkRetryLeavesOutWhatPrecedesALoss(t *testing.T) {
 	d.WaitDepth(d.Dead, 2)
 
 	const leftOut = "left out: 1 dead letter (old). They are older than the store's last loss of records"
-	d.WantCommand(settings, 0, leftOut, "dead-letters", "retry", d.Queue, "--all")
-	output := d.WantCommand(settings, 0, leftOut, "redrive", d.Queue)
+	d.WantCommand(nil, 0, leftOut, "dead-letters", "retry", d.Queue, "--all")
+	output := d.WantCommand(nil, 0, leftOut, "redrive", d.Queue)
 	d.Answered("after")
 	d.Posts("before", 1)
 
 	until := fixture.Submatch(t, output, `select them with --until (\S+)`)
-	d.WantCommand(settings, 0, "", "dead-letters", "retry", d.Queue, "--until", until)
+	d.WantCommand(nil, 0, "", "dead-letters", "retry", d.Queue, "--until", until)
 	d.Answered("before")
 }
 
@@ -95,8 +94,7 @@ func TestCommandsAllowForALossThatNoReplicaNoticed(t *testing.T) {
 		}
 		return testkit.Action{Works: true, Close: r.Key == "unknown"}
 	})
-	settings := fixture.DefaultPolicy()
-	r := d.Start(settings, d.WithoutBrake("the first messages fail"))
+	r := d.Start(d.WithoutBrake("the first messages fail"))
 	d.Publish("resent", "unknown")
 	d.WaitDepth(d.Dead, 2)
 	r.Terminate()
@@ -105,22 +103,22 @@ func TestCommandsAllowForALossThatNoReplicaNoticed(t *testing.T) {
 	done := []string{"dead-letters", "done", d.Queue, "--id", "unknown", "--yes", "--backup", filepath.Join(t.TempDir(), "done.jsonl")}
 
 	d.Must(redis.Kill())
-	d.WantCommand(settings, 1, "the store cannot tell whether it has lost records", retry...)
-	d.WantCommand(settings, 1, "connection refused", "redrive", d.Queue)
-	d.WantCommand(settings, 0, "would be put back to "+d.Queue+": 1", "redrive", d.Queue, "--since", "1h", "--dry-run")
+	d.WantCommand(nil, 1, "the store cannot tell whether it has lost records", retry...)
+	d.WantCommand(nil, 1, "connection refused", "redrive", d.Queue)
+	d.WantCommand(nil, 0, "would be put back to "+d.Queue+": 1", "redrive", d.Queue, "--since", "1h", "--dry-run")
 
 	d.Must(redis.Start(d.Ctx))
-	d.WantCommand(settings, 1, "left out: 1 dead letter (old). The store shows no trace of a replica", retry...)
-	d.WantCommand(settings, 1, "its record is not in this store", done[:len(done)-2]...)
+	d.WantCommand(nil, 1, "left out: 1 dead letter (old). The store shows no trace of a replica", retry...)
+	d.WantCommand(nil, 1, "its record is not in this store", done[:len(done)-2]...)
 
-	r = d.Start(settings)
+	r = d.Start()
 	d.Until("a marker", func() (bool, error) {
 		return strings.Contains(r.RunCommand(d.Settings(), "inspect", d.Queue, "c").Notes, "normal after the first start"), nil
 	})
-	d.WantCommand(settings, 1, "left out: 1 dead letter (old). They are older than the store's records", retry...)
+	d.WantCommand(nil, 1, "left out: 1 dead letter (old). They are older than the store's records", retry...)
 
-	undo := fixture.Submatch(t, d.WantCommand(settings, 0, "marked as done: 1", done...), `To undo: (.*)`)
-	d.Paste(settings, undo, "successes forgotten: 1")
+	undo := fixture.Submatch(t, d.WantCommand(nil, 0, "marked as done: 1", done...), `To undo: (.*)`)
+	d.Paste(nil, undo, "successes forgotten: 1")
 	d.Publish("unknown")
 	d.WaitDepth(d.Dead, 3)
 	d.Posts("resent", 1)

@@ -178,13 +178,13 @@ func TestARedisThatForgetsIsANotice(t *testing.T) {
 	}{
 		"no persistence":         {testkit.RedisOptions{Volatile: true}, nil, true},
 		"eviction at a provider": {testkit.RedisOptions{Volatile: true, Args: append(evicts, managed...)}, nil, true},
-		"an inbox":               {testkit.RedisOptions{Volatile: true, Args: evicts}, fixture.Env{"FORWARD_ON_UNKNOWN": "retry"}, false},
+		"an inbox":               {testkit.RedisOptions{Volatile: true, Args: evicts}, fixture.RetryPolicy, false},
 		"a provider's own log":   {testkit.RedisOptions{Volatile: true, Args: managed}, nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := fixture.NewDeployment(t, nil)
-			r := d.Start(fixture.Env{"REDIS_URL": d.StartRedis(c.redis).URL}, fixture.DefaultPolicy(), c.settings)
+			r := d.Start(fixture.Env{"REDIS_URL": d.StartRedis(c.redis).URL}, c.settings)
 
 			r.WaitWarning("appendonly no") // the notice is ready before this line is logged
 			_, page, err := r.Get(d.Ctx, "/")

@@ -66,7 +66,7 @@ func TestDuplicatesAreSkippedAfterALoss(t *testing.T) {
 			t.Parallel()
 			d := fixture.NewDeployment(t, nil)
 			settings, lose := setUp(d)
-			r := d.Start(settings, fixture.DefaultPolicy())
+			r := d.Start(settings)
 			ids := fixture.IDs("order", 100)
 			d.Publish(ids...)
 			r.WaitSettled("done", 100)
@@ -85,7 +85,7 @@ func TestForgetOutlastsACrashOfTheStore(t *testing.T) {
 	t.Parallel()
 	redis := fixture.New(t).StartRedis(testkit.RedisOptions{Volatile: true})
 	d := fixture.NewDeploymentOn(t, fixture.Shared.Broker, redis, nil)
-	r := d.Start(fixture.DefaultPolicy())
+	r := d.Start()
 	d.Publish("replayed", "kept")
 	r.WaitSettled("done", 2)
 
@@ -161,7 +161,7 @@ func TestForgetReachesTheReplicasOfBothReleases(t *testing.T) {
 	var replicas []*fixture.Replica
 	for _, binary := range []*testkit.Binary{earlier, present} {
 		d := fixture.NewDeploymentOn(t, fixture.Shared.Broker, redis, nil)
-		d.Defaults = fixture.DefaultPolicy().With(fixture.Env{"DEDUP_PREFIX": "shared"})
+		d.Defaults = fixture.Env{"DEDUP_PREFIX": "shared"}
 
 		r := d.StartBinary(binary)
 		r.WaitConsuming()

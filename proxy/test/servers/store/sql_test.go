@@ -103,7 +103,8 @@ func TestSQLStoreServesJobsAndOperators(t *testing.T) {
 			d.WantCommand(d.settings, 0, "rejected", "dead-letters", "show", d.Queue, "--id", "reject")
 			d.WantCommand(d.settings, 0, "", "dead-letters", "retry", d.Queue, "--id", "reject")
 			d.Answered("reject")
-			d.Must(d.Client.PublishTo(d.Ctx, d.Dead, fixture.NewDeadLetter(d.Queue, "unsure", map[string]any{"x-rabbitonce-reason": "unknown-outcome"})))
+			recordHasExpired := map[string]any{"x-rabbitonce-reason": "unknown-outcome", "x-rabbitonce-dead-at": "2026-01-02T03:04:05Z"}
+			d.Must(d.Client.PublishTo(d.Ctx, d.Dead, fixture.NewDeadLetter(d.Queue, "unsure", recordHasExpired)))
 			d.WantCommand(d.settings, 0, "", "dead-letters", "done", d.Queue, "--id", "unsure", "--yes")
 			d.Publish("unsure")
 			r.WaitSettled("duplicate", 2)

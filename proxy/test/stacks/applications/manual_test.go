@@ -70,7 +70,6 @@ func (d deployment) environment() fixture.Env {
 
 	// The environment would override the manual's file.
 	delete(env, "FORWARD_URL")
-	delete(env, "FORWARD_ON_UNKNOWN")
 	return env
 }
 

@@ -63,7 +63,7 @@ func TestConsoleSettlesAHundredUnknownOutcomesByOneQuery(t *testing.T) {
 	shop := &forgetfulShop{requests: map[string]int{}, saved: map[string]int{}}
 	d := deployForFaults(t, shop.serve)
 	d.Service.KeepBodies()
-	settings := d.Settings(fixture.DefaultPolicy(), fixture.Env{
+	settings := d.Settings(fixture.Env{
 		"FORWARD_TIMEOUT":     "10s", // a comparison waits for it
 		"FORWARD_BRAKE_AFTER": "0",   // the first hundred messages all fail
 	})

@@ -15,7 +15,7 @@ import (
 func TestConsoleDecidesAboutUnknownOutcomes(t *testing.T) {
 	t.Parallel()
 	d := deployForFaults(t, work)
-	settings := d.Settings(fixture.DefaultPolicy(), fixture.Env{
+	settings := d.Settings(fixture.Env{
 		"FORWARD_TIMEOUT":     "10s", // a retry waits for it
 		"FORWARD_BRAKE_AFTER": "0",   // the first four messages all fail
 	})

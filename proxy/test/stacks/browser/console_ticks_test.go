@@ -32,6 +32,7 @@ func (o *operator) wantTicks(ids ...string) {
 func TestConsoleKeepsTicksOnTheirDeadLetters(t *testing.T) {
 	t.Parallel()
 	d := deployForFaults(t, nil)
+	d.Defaults = fixture.RetryPolicy // no replica has used the store, so the default would call all dead letters old
 	console := startConsole(t, startChromium(t), d.Settings())
 
 	// begin lists count dead letters, from K-01 on.

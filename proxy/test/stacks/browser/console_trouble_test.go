@@ -50,6 +50,7 @@ func (o *operator) cutAtAck(broker *testkit.FaultProxy, queue string, direction 
 func TestConsoleSaysWhatHasHappened(t *testing.T) {
 	t.Parallel()
 	d := deployForFaults(t, nil)
+	d.Defaults = fixture.RetryPolicy // no replica has used the store, so the default would leave all out as old
 	proxies := d.NewProxies()
 	console := startConsole(t, startChromium(t), d.Settings(proxies.Env))
 

@@ -25,6 +25,7 @@ const rowsScript = `Object.values(Object.groupBy(document.querySelectorAll(%q), 
 func TestPageAndConsoleWhileRetriesWait(t *testing.T) {
 	t.Parallel()
 	d := fixture.Deploy(t, shared, work)
+	d.Defaults = fixture.Retry500
 	file := filepath.Join(t.TempDir(), "shop.env")
 	d.Must(os.WriteFile(file, []byte("RETRY_BACKOFF=10m\nFORWARD_BRAKE_AFTER=0\n"), 0o600))
 	publishing := fixture.Env{"PUBLISH_TO": "amq.topic/#", "SIDECAR_ADDR": "127.0.0.1:0"}

@@ -61,7 +61,6 @@ func TestTheManualsFirstHandlerNeverChargesTwice(t *testing.T) {
 				// The environment overrides only the file's addresses and queue.
 				_, url := php.urls(php.addr)
 				addresses := d.Settings(fixture.Env{"FORWARD_URL": url})
-				delete(addresses, "FORWARD_ON_UNKNOWN")
 				file := fixture.TempFile(t, firstHandlerBlock(t, ""))
 				replica := d.Launch(d.Binary, addresses, "--env-file", file)
 				replica.WaitConsuming()

@@ -104,7 +104,9 @@ func bookBehindLocks(t *testing.T, script string, limit, timeout time.Duration) 
 	run(lockAll, ids)
 
 	longer := (timeout + 5*time.Second/lockSpeedup).String()
-	replica := d.Start(fixture.Env{
+
+	// The policy retry stands for an operator or a search that sends a timed-out order again.
+	replica := d.Start(fixture.RetryPolicy, fixture.Env{
 		"FORWARD_URL":         startLimitedPHP(t, postgres, script, limit),
 		"FORWARD_STATUS_DONE": "204",
 		"FORWARD_CONCURRENCY": strconv.Itoa(2 * lockedOrders), // repeats get half of the slots

@@ -94,7 +94,6 @@ func singleAttempt(s *service) fixture.Env {
 	_, url := s.urls(s.addr)
 	return fixture.Env{
 		"FORWARD_URL":         url,
-		"FORWARD_ON_UNKNOWN":  "deadletter",
 		"RETRY_MAX_ATTEMPTS":  "1",
 		"FORWARD_BRAKE_AFTER": "0",
 	}

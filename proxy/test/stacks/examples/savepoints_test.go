@@ -168,7 +168,7 @@ func (b batchInbox) keepsGoodMessagesInTheirBatch(t *testing.T) {
 	}
 
 	_, url := b.service.urls(b.service.addr)
-	replica := d.Start(fixture.Env{
+	replica := d.Start(fixture.RetryPolicy, fixture.Env{
 		"FORWARD_URL":         url,
 		"FORWARD_STATUS_DONE": "204",
 		"FORWARD_BATCH":       "100",

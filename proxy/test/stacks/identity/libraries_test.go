@@ -76,7 +76,7 @@ func testLibrary(t *testing.T, dir, command, success string) {
 
 	// In observe mode, a duplicate reaches the library as the repeat after a lost answer does.
 	d.Defaults = settingsInManual(doctest.Read(t, "docs/4-options/idempotency-libraries.md")).With(fixture.Env{
-		"QUEUES": d.Queue + "," + other, "DEDUP_MODE": "observe", "RETRY_BACKOFF": "1s",
+		"QUEUES": d.Queue + "," + other, "DEDUP_MODE": "observe", "RETRY_BACKOFF": "1s", "FORWARD_ON_UNKNOWN": "retry",
 		"FORWARD_URL": serveExample(d, dir, command), "FORWARD_STATUS_DONE": success,
 	})
 	publish := func(queue, id string) { d.Must(d.Client.PublishTo(d.Ctx, queue, fixture.Text(id, id))) }

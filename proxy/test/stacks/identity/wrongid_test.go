@@ -56,7 +56,9 @@ func (c wrongID) test(t *testing.T, postgres *testkit.Postgres, database string)
 	url := serve(s.Test, testkit.RepositoryPath("docs/examples/inbox/python"),
 		"/usr/bin/gunicorn --bind 127.0.0.1:$PORT --threads 8 app:app", postgres.Environment(database))
 
-	s.Defaults = fixture.Env{"FORWARD_URL": url, "FORWARD_STATUS_DONE": "204", "DEDUP_MODE": c.mode, "DEDUP_ID_FROM": "json:/orderId"}
+	s.Defaults = fixture.RetryPolicy.With(fixture.Env{ // the service has an inbox
+		"FORWARD_URL": url, "FORWARD_STATUS_DONE": "204", "DEDUP_MODE": c.mode, "DEDUP_ID_FROM": "json:/orderId",
+	})
 	replicas := []*fixture.Replica{s.Start(), s.Start()}
 	s.WaitConsumers(s.Queue, 2)
 

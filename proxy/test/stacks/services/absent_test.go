@@ -9,7 +9,7 @@ import (
 
 // testAbsent: the server is stopped while nothing is in flight, and comes back. Refused connections use no attempts.
 func testAbsent(t *testing.T, k kind, h *host) {
-	s := newServerTest(t, h, nil)
+	s := newServerTest(t, h)
 	before := s.batch("before", 2*workers, nil)
 	s.publish(before...)
 	s.done(before...)

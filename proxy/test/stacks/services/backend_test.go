@@ -10,7 +10,7 @@ func testBackend(t *testing.T, k kind, h *host) {
 	if k.absent == "" {
 		return
 	}
-	s := newServerTest(t, h, env{"FORWARD_ON_UNKNOWN": ""})
+	s := newServerTest(t, h)
 	before := s.batch("before", 2*workers, nil)
 	s.publish(before...)
 	s.finished(len(before))

@@ -13,7 +13,7 @@ const big = 5 << 20
 
 // testBody: a body of 5 MB arrives whole, and an answer of 5 MB is an answer.
 func testBody(t *testing.T, k kind, h *host) {
-	s := newServerTest(t, h, nil)
+	s := newServerTest(t, h)
 	s.publish(
 		message{id: s.queue + ".request", body: strings.Repeat("0123456789abcdef", big/16)},
 		message{id: s.queue + ".answer", body: "{}", headers: amqp.Table{"answer": int32(big)}},

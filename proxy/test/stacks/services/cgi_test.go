@@ -8,6 +8,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/test/kit/fixture"
 	"rabbitonce/proxy/test/kit/must"
 )
 
@@ -19,7 +20,7 @@ wsgiref.handlers.CGIHandler().run(service.app)
 `
 
 // requiredOnly undoes the settings of newServerTest that a user need not make.
-var requiredOnly = env{"FORWARD_ON_UNKNOWN": "", "RETRY_BACKOFF": "", "FORWARD_CONCURRENCY": "", "SHUTDOWN_GRACE": ""}
+var requiredOnly = env{"RETRY_BACKOFF": "", "FORWARD_CONCURRENCY": "", "SHUTDOWN_GRACE": ""}
 
 // TestServersThatAnswer500ForADeadWorker: with CGI, as with mod_wsgi and mod_fcgid, Apache answers with its own page for 500.
 // That is no word of the handler, which may have saved.
@@ -34,11 +35,11 @@ func TestServersThatAnswer500ForADeadWorker(t *testing.T) {
 		s.wantVictimsDead(kind{front: "500"})
 	})
 
-	t.Run("apache-cgi/exception-is-retried", func(t *testing.T) {
+	t.Run("apache-cgi/listed-exception-is-retried", func(t *testing.T) {
 		h := newHost(t)
 		startApacheCGI(h)
 		h.writePages()
-		s := newServerTest(t, h, requiredOnly)
+		s := newServerTest(t, h, requiredOnly, env(fixture.Retry500))
 
 		failing := s.batch("exception", 1, amqp.Table{"steps": "read, throw, save, answer 204 empty"})[0]
 		s.publish(failing)

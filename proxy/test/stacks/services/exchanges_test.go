@@ -83,7 +83,7 @@ func (s situation) test(t *testing.T, k kind, h *host, right *score) {
 
 func (s situation) withRabbitonce(t *testing.T, h *host) books {
 	t.Helper()
-	test := newServerTest(t, h, env{
+	test := newServerTest(t, h, retryPolicy, env{
 		"FORWARD_TIMEOUT":     s.timeout().String(),
 		"FORWARD_FAIL_TEXT":   s.failText,
 		"FORWARD_DONE_TEXT":   s.doneText,

@@ -56,7 +56,7 @@ func startBreakableApp(t *testing.T, health string) *serverTest {
 	app := h.write("app.php", breakableApp)
 	h.write(".user.ini", "memory_limit = 77M\n")
 
-	return newServerTest(t, h, env{
+	return newServerTest(t, h, retryPolicy, env{
 		"FORWARD_URL":         "fastcgi+unix:" + filepath.Join(h.dir, "fpm.sock") + ":" + app + "/work",
 		"FORWARD_HEALTH_PATH": health,
 	})

@@ -37,7 +37,7 @@ func (z hazard) test(t *testing.T, r recipe) {
 
 func (z hazard) run(t *testing.T, r recipe, settings env, want harm) {
 	t.Parallel()
-	s := r.start(t, env{"FORWARD_TIMEOUT": (2 * timeLimit).String()}, z.settings, settings)
+	s := r.start(t, retryPolicy, env{"FORWARD_TIMEOUT": (2 * timeLimit).String()}, z.settings, settings)
 	s.publish(s.batch("before", 1, nil)...)
 	s.finished(1)
 
@@ -82,7 +82,7 @@ func brokenAnswerCompleted(edits ...edit) hazard {
 func nginxHazards() []hazard {
 	// With a health path, a probe precedes the first message after an idle second. Only a busy queue would meet the stop.
 	noProbeFirst := maps.Clone(noHealthPath)
-	maps.Copy(noProbeFirst, unsetPolicy)
+	noProbeFirst["FORWARD_ON_UNKNOWN"] = "" // the default, under which a needless doubt shows as a dead letter
 
 	return []hazard{
 		{

@@ -13,7 +13,7 @@ import (
 
 // testIdle: messages come just when the server closes idle connections. Each begins on a connection that is open then.
 func testIdle(t *testing.T, _ kind, h *host) {
-	s := newServerTest(t, h, nil)
+	s := newServerTest(t, h)
 	for pause := h.keepAlive - 100*time.Millisecond; pause <= h.keepAlive+100*time.Millisecond; pause += 15 * time.Millisecond {
 		messages := s.batch("idle", workers, amqp.Table{"sleep": int32(20)}) // at once, so that there are as many connections
 		s.publish(messages...)

@@ -18,7 +18,7 @@ func testKilled(t *testing.T, k kind, h *host) {
 	if k.alone {
 		again *= 3 // each kill is followed by a restart
 	}
-	s := newServerTest(t, h, withOneAtATime(k, env{"FORWARD_TIMEOUT": again.String()}))
+	s := newServerTest(t, h, retryPolicy, withOneAtATime(k, env{"FORWARD_TIMEOUT": again.String()}))
 	before, after := s.publishVictims(k)
 	fates := map[string]fate{}
 	for _, m := range before {
@@ -32,7 +32,7 @@ func testKilled(t *testing.T, k kind, h *host) {
 
 // testKilledDeadletter is the same under the default policy, which sends none of them again.
 func testKilledDeadletter(t *testing.T, k kind, h *host) {
-	s := newServerTest(t, h, withOneAtATime(k, env{"FORWARD_ON_UNKNOWN": ""}))
+	s := newServerTest(t, h, withOneAtATime(k, env{}))
 	s.wantVictimsDead(k)
 }
 

@@ -13,7 +13,7 @@ import (
 // testLate: a request takes longer than the server, or else rabbitonce, gives it. Its outcome is unknown, so it is not sent
 // again.
 func testLate(t *testing.T, k kind, h *host) {
-	settings := env{"FORWARD_ON_UNKNOWN": ""}
+	settings := env{}
 	if k.late == "" && !k.killsLate {
 		settings["FORWARD_TIMEOUT"] = timeLimit.String()
 	}

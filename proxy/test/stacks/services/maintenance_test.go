@@ -28,7 +28,7 @@ func TestServersWithAMaintenancePage(t *testing.T) {
 		h := newHost(t)
 		runNginxSite(h, strings.Replace(debianSite, `location ~ \.php$ {`, maintenanceRules, 1))
 		s := newServerTest(t, h, env{
-			"FORWARD_URL": h.url + "/hook.php", "FORWARD_ON_UNKNOWN": "",
+			"FORWARD_URL":   h.url + "/hook.php",
 			"RETRY_BACKOFF": "", "FORWARD_CONCURRENCY": "", "LOG_LEVEL": "", "SHUTDOWN_GRACE": "",
 		})
 		s.publish(s.batch("before", 1, nil)...)

@@ -34,7 +34,7 @@ const pausedForService = `rabbitonce_queue_paused{queue=%q,why="service"}`
 // testKilledAndAway: the service is killed between its work and its answer, and stays away for longer than all retries take.
 func (r recipe) testKilledAndAway(t *testing.T, settings env) {
 	t.Parallel()
-	s := r.start(t, env{"FORWARD_TIMEOUT": timeLimit.String()}, settings)
+	s := r.start(t, retryPolicy, env{"FORWARD_TIMEOUT": timeLimit.String()}, settings)
 	s.publish(s.batch("before", 2*workers, nil)...)
 	s.finished(2 * workers)
 
@@ -51,7 +51,7 @@ func (r recipe) testKilledAndAway(t *testing.T, settings env) {
 // testKilledUnderTheDefaultPolicy: the message whose work is done but not answered is a dead letter, and is not sent again.
 func (r recipe) testKilledUnderTheDefaultPolicy(t *testing.T) {
 	t.Parallel()
-	s := r.start(t, unsetPolicy)
+	s := r.start(t)
 
 	victim := s.killAfterWork()
 	s.awaitMetric(pausedForService, 1)
@@ -76,7 +76,7 @@ func (s *serverTest) killAfterWork() message {
 // testBrokenAnswers: the service lives on, and breaks its answer in each way that it knows, for messages with and without a body.
 func (r recipe) testBrokenAnswers(t *testing.T) {
 	t.Parallel()
-	s := r.start(t, env{"FORWARD_TIMEOUT": timeLimit.String(), "FORWARD_CONCURRENCY": "1"})
+	s := r.start(t, retryPolicy, env{"FORWARD_TIMEOUT": timeLimit.String(), "FORWARD_CONCURRENCY": "1"})
 
 	for _, command := range []string{"drop", "break-headers", "break-chunks", "repeat-encoding"} {
 		for _, body := range []string{"", "{}"} {

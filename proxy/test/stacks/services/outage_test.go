@@ -75,7 +75,7 @@ func TestServersBehindProxies(t *testing.T) {
 // after a first success.
 func newProxiedTest(t *testing.T, p proxied, h *host, maxAge time.Duration) *serverTest {
 	t.Helper()
-	s := newServerTest(t, h, env{
+	s := newServerTest(t, h, retryPolicy, env{
 		"FORWARD_URL": h.url + "/hook.php", "FORWARD_HEALTH_PATH": p.health, "FORWARD_TIMEOUT": timeLimit.String(),
 		"RETRY_MAX_AGE": maxAge.String(), "ADMIN_ADDR": h.reserve(),
 	})

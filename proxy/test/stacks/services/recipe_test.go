@@ -100,10 +100,7 @@ func (r recipe) settings(h *host) env {
 	return settings
 }
 
-var (
-	noHealthPath = env{"FORWARD_HEALTH_PATH": "", "FORWARD_HEALTH_STATUS": ""}
-	unsetPolicy  = env{"FORWARD_ON_UNKNOWN": ""}
-)
+var noHealthPath = env{"FORWARD_HEALTH_PATH": "", "FORWARD_HEALTH_STATUS": ""}
 
 // start runs the service, the proxy and a replica. An empty value in overrides restores a setting's default.
 func (r recipe) start(t *testing.T, overrides ...env) *serverTest {

@@ -21,7 +21,7 @@ func testReload(t *testing.T, k kind, h *host) {
 		timeout = time.Minute // requests wait for the whole reload, which is slow on a busy machine
 	}
 
-	s := newServerTest(t, h, env{"FORWARD_TIMEOUT": timeout.String()})
+	s := newServerTest(t, h, retryPolicy, env{"FORWARD_TIMEOUT": timeout.String()})
 	s.reloadUnderLoad()
 	s.reloaded(k)
 }

@@ -56,7 +56,7 @@ func TestServersThatRestartWithoutADrain(t *testing.T) {
 func (k restartKind) testGracefulRestarts(t *testing.T, h *host) {
 	const restarts = 5
 	order := situation{steps: "read, sleep 500, save, answer 200 ok"}
-	s := newServerTest(t, h, env{"FORWARD_ON_UNKNOWN": "", "FORWARD_CONCURRENCY": strconv.Itoa(k.concurrency)})
+	s := newServerTest(t, h, env{"FORWARD_CONCURRENCY": strconv.Itoa(k.concurrency)})
 
 	var all []message
 	for range restarts {
@@ -100,7 +100,7 @@ func (s *serverTest) busy() {
 
 // A handler can save without the body. Its server's reset then looks like that of a connection that was never accepted.
 func testKilledBeforeTheBody(t *testing.T, h *host) {
-	s := newServerTest(t, h, env{"FORWARD_ON_UNKNOWN": ""})
+	s := newServerTest(t, h)
 	victim := situation{steps: "save, die", bodySize: 100 << 10, single: true}.messages(s.queue)[0]
 
 	s.publish(victim)
@@ -122,7 +122,7 @@ func TestServersWithOneWorker(t *testing.T) {
 	h := newHost(t)
 	h.writePages()
 	runGunicorn(h, []string{h.addr}, "--workers", "1")
-	s := newServerTest(t, h, env{"FORWARD_ON_UNKNOWN": ""})
+	s := newServerTest(t, h)
 
 	slow := s.batch("slow", 1, amqp.Table{"steps": "read, save, sleep 3000, answer 200 ok"})
 	s.publish(slow...)

@@ -45,8 +45,11 @@ type message struct {
 // env are environment variables of a replica.
 type env map[string]string
 
-// newServerTest returns a test whose replica is consuming.
-func newServerTest(t *testing.T, h *host, settings env) *serverTest {
+// retryPolicy is for the tests of what is sent again after an unknown outcome.
+var retryPolicy = env(fixture.RetryPolicy)
+
+// newServerTest returns a test whose replica is consuming. Later settings win over earlier ones.
+func newServerTest(t *testing.T, h *host, settings ...env) *serverTest {
 	t.Helper()
 	queue := fmt.Sprintf("%s.%d", strings.ReplaceAll(t.Name(), "/", "."), queueNumber.Add(1))
 	s := &serverTest{Test: fixture.New(t), host: h, queue: queue, dead: queue + ".dead", published: map[string]message{}}
@@ -56,7 +59,7 @@ func newServerTest(t *testing.T, h *host, settings env) *serverTest {
 	s.Must(s.client.DeclareSource(s.dead, nil))
 	all := env{
 		"RABBITMQ_URL": shared.Broker.URL, "REDIS_URL": shared.Redis.URL, "QUEUES": s.queue, "FORWARD_URL": h.url + "/work",
-		"DEDUP_PREFIX": s.queue, "LOG_LEVEL": "debug", "RETRY_BACKOFF": "200ms", "FORWARD_ON_UNKNOWN": "retry",
+		"DEDUP_PREFIX": s.queue, "LOG_LEVEL": "debug", "RETRY_BACKOFF": "200ms",
 		"FORWARD_CONCURRENCY": strconv.Itoa(workers), "SHUTDOWN_GRACE": "2m",
 	}
 	if h.socket != "" {
@@ -65,7 +68,9 @@ func newServerTest(t *testing.T, h *host, settings env) *serverTest {
 	if h.caFile != "" {
 		all["FORWARD_TLS_CA_FILE"] = h.caFile
 	}
-	maps.Copy(all, settings)
+	for _, more := range settings {
+		maps.Copy(all, more)
+	}
 	s.env = all
 	s.replica = s.StartReplica(shared.Binary, all)
 	s.Must(s.replica.WaitReady(s.Ctx))

@@ -82,7 +82,7 @@ func TestServersWhileAStrangerAnswers(t *testing.T) {
 var defaults = env{"RETRY_BACKOFF": "", "FORWARD_CONCURRENCY": "", "LOG_LEVEL": ""}
 
 func (c stranger) testHoldsTheQueue(t *testing.T) {
-	s := c.start(t, defaults)
+	s := c.start(t, retryPolicy, defaults)
 
 	c.interruptOrders(s, pausedForService)
 
@@ -91,7 +91,7 @@ func (c stranger) testHoldsTheQueue(t *testing.T) {
 }
 
 func (c stranger) testLosesNothing(t *testing.T) {
-	s := c.start(t, defaults, noHealthPath)
+	s := c.start(t, retryPolicy, defaults, noHealthPath)
 
 	c.interruptOrders(s, unknownOutcomes)
 

@@ -28,7 +28,7 @@ func TestServersBehindStockVarnish(t *testing.T) {
 	// A race in Varnish decides whether it truncates such an answer or replaces it by a 503.
 	t.Run("varnish/recipe-ignored-with-broken-bodies", func(t *testing.T) {
 		t.Parallel()
-		s := stock.start(t, env{
+		s := stock.start(t, retryPolicy, env{
 			"FORWARD_TIMEOUT":     timeLimit.String(),
 			"FORWARD_BRAKE_AFTER": "0", // every first attempt breaks on purpose, and the brake would try them one by one
 		})
