@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -67,7 +68,8 @@ func TestActionsChangeOnlyTheirSelection(t *testing.T) {
 
 		body := filepath.Join(d.TempDir(), "body")
 		d.Must(os.WriteFile(body, []byte(`{"corrected":true}`), 0o600))
-		d.RunDeadLetters("edit", first[63].Name, "--file", body)
+		expired := slices.IndexFunc(first, func(l fixture.ListedDeadLetter) bool { return l.ID == "expired" })
+		d.RunDeadLetters("edit", first[expired].Name, "--file", body)
 		d.RunDeadLetters("retry", "--id", "retried")
 		d.RunDeadLetters("done", "--id", "done", "--yes")
 		d.RunDeadLetters("discard", "--id", "discarded", "--yes", "--no-backup")

@@ -221,7 +221,7 @@ func TestDeadLetterActionsReportTruly(t *testing.T) {
 
 			s.find(s.enter(run+"discard $Q --all"), `(?s)(work is discarded.*\[y/N\])`)
 			s.find(s.enter(run+"retry $Q --id a"), "(?s)(repeat the work.*dead letter handled)")
-			s.find(s.enter("rabbitonce redrive $Q"), "(unknown outcome: .*the service may have processed them)")
+			s.find(s.enter("rabbitonce redrive $Q --id b"), "(unknown outcome: .*the service may have processed them)")
 		},
 	})
 }

@@ -33,7 +33,8 @@ func TestRedriveSelects(t *testing.T) {
 		return d.ParseRedrive(got)
 	}
 	listed, last := run("--dry-run")
-	if diff := cmp.Diff([]string{"a", "b", "c", "d,1", "e"}, listed); diff != "" || last.OtherQueues != 2 || last.UnknownOutcome != 1 {
+	allButUnknown := []string{"a", "c", "d,1", "e"}
+	if diff := cmp.Diff(allButUnknown, listed); diff != "" || last.OtherQueues != 2 || last.UnknownOutcome != 0 {
 		t.Errorf("dry run: %+v, letters (-want +got):\n%s", last, diff)
 	}
 	listed, _ = run("--dry-run", "--reason", "rejected,max-age", "--limit", "3") // the second return of some of them
@@ -43,6 +44,7 @@ func TestRedriveSelects(t *testing.T) {
 	if missed.Code != 1 || !strings.Contains(missed.Out, "not found: x\n") {
 		t.Errorf("an ID that is another queue's: exit code %d", missed.Code)
 	}
+	must.Contain(t, missed.Out, "unknown outcome: 1;")
 	wantQueueHolds(d, d.Queue, "b", "d,1")
 	run("--reason", "max-age,conflict")
 	wantQueueHolds(d, d.Queue, "c")
