@@ -23,6 +23,9 @@ const withoutProfile = "-pgo=off"
 // withoutCgo is how releases are built, and everything else that does not use the race detector.
 const withoutCgo = "CGO_ENABLED=0"
 
+// rareCollections saves the compiler and the linker CPU, as the Makefile's RARE_COLLECTIONS does.
+var rareCollections = []string{"GOGC=off", "GOMEMLIMIT=1GiB"}
+
 // Binary is the program, built from this module.
 type Binary struct {
 	Path string
@@ -69,7 +72,7 @@ func buildIn(ctx context.Context, root string, env []string, args ...string) (*B
 	args = append([]string{"build", "-buildvcs=false", "-o", b.Path}, args...)
 	compile := exec.CommandContext(ctx, "go", append(args, ".")...)
 	compile.Dir = root
-	compile.Env = append(compile.Environ(), env...)
+	compile.Env = slices.Concat(compile.Environ(), rareCollections, env)
 	if out, err := compile.CombinedOutput(); err != nil {
 		return nil, errors.Join(fmt.Errorf("build program: %w:\n%s", err, out), b.Remove())
 	}

@@ -31,7 +31,7 @@ type ending struct {
 	output string
 }
 
-func TestReleasedCommandLinesKeepWorking(t *testing.T) {
+func TestOldReleaseCommandLinesKeepWorking(t *testing.T) {
 	t.Parallel()
 	var released, twoDashes, oneDash []ending
 

@@ -15,7 +15,7 @@ import (
 const lastWithoutSlowRejections = "0d9ea1b9c303d2e3074ead294cdfbecf3becb9a8"
 
 // The application stores the items that it declines, so the search lists them. Each must be sent again all the same.
-func TestASlowRejectionEndsAsBeforeItWasDoubted(t *testing.T) {
+func TestOldReleaseEndsASlowRejectionAsThePresentDoes(t *testing.T) {
 	t.Parallel()
 	released := fixture.BuildCommit(t, lastWithoutSlowRejections)
 

@@ -18,7 +18,7 @@ import (
 // doubtsSlowRejections is version 0.9.0, which stores a slow rejection as an unknown outcome.
 const doubtsSlowRejections = "a79ff619f3a87bf30f2366c43f75a80d3170d155"
 
-func TestAStoredSlowRejectionIsMendedAsByTheVersionThatWroteIt(t *testing.T) {
+func TestOldReleaseMendsItsSlowRejectionsAsThePresentDoes(t *testing.T) {
 	t.Parallel()
 	released := fixture.BuildCommit(t, doubtsSlowRejections)
 

@@ -12,22 +12,28 @@ import (
 	"rabbitonce/proxy/test/kit/testkit"
 )
 
-func TestWhatAReleaseLeftInItsQueuesIsFinished(t *testing.T) {
-	t.Parallel()
-	for _, commit := range fixture.ReleasedCommits() {
-		t.Run(commit[:7], func(t *testing.T) {
-			t.Parallel()
-			released := fixture.BuildCommit(t, commit)
+func TestThePreviousReleaseLeavesWorkThatIsFinished(t *testing.T) {
+	finishWorkOf(t, testkit.ReleasedCommit)
+}
 
-			for name, test := range map[string]func(*testing.T){
-				"messages":            func(t *testing.T) { handOverVersions(t, released, fixture.Shared.Binary) },
-				"mended dead letters": func(t *testing.T) { mendReleasedDeadLetters(t, released) },
-			} {
-				t.Run(name, func(t *testing.T) {
-					t.Parallel()
-					test(t)
-				})
-			}
+func TestOldReleasesLeaveWorkThatIsFinished(t *testing.T) {
+	t.Parallel()
+	for _, commit := range fixture.OldReleases() {
+		t.Run(commit[:7], func(t *testing.T) { finishWorkOf(t, commit) })
+	}
+}
+
+func finishWorkOf(t *testing.T, commit string) {
+	t.Parallel()
+	released := fixture.BuildCommit(t, commit)
+
+	for name, test := range map[string]func(*testing.T){
+		"messages":            func(t *testing.T) { handOverVersions(t, released, fixture.Shared.Binary) },
+		"mended dead letters": func(t *testing.T) { mendReleasedDeadLetters(t, released) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t)
 		})
 	}
 }

@@ -12,25 +12,31 @@ import (
 	"rabbitonce/proxy/test/kit/testkit"
 )
 
-func TestReleasedVersionsShareTheStore(t *testing.T) {
-	t.Parallel()
-	for _, commit := range fixture.ReleasedCommits() {
-		t.Run(commit[:7], func(t *testing.T) {
-			t.Parallel()
-			released := fixture.BuildCommit(t, commit)
+func TestThePreviousReleaseSharesTheStore(t *testing.T) {
+	shareStore(t, testkit.ReleasedCommit)
+}
 
-			if hasSQLStore := commit[:7] == "da987b6" || commit == testkit.ReleasedCommit; hasSQLStore {
-				t.Run("records", func(t *testing.T) { openReleasedRecords(t, released) })
-			}
-			t.Run("on every Redis", func(t *testing.T) {
-				t.Parallel()
-				shareRedisSetups(t, released, redisSetups())
-			})
-		})
+func TestOldReleasesShareTheStore(t *testing.T) {
+	t.Parallel()
+	for _, commit := range fixture.OldReleases() {
+		t.Run(commit[:7], func(t *testing.T) { shareStore(t, commit) })
 	}
 }
 
-func TestTheFirstVersionWithASharedPauseSharesRedis(t *testing.T) {
+func shareStore(t *testing.T, commit string) {
+	t.Parallel()
+	released := fixture.BuildCommit(t, commit)
+
+	if hasSQLStore := commit[:7] == "da987b6" || commit == testkit.ReleasedCommit; hasSQLStore {
+		t.Run("records", func(t *testing.T) { openReleasedRecords(t, released) })
+	}
+	t.Run("on every Redis", func(t *testing.T) {
+		t.Parallel()
+		shareRedisSetups(t, released, redisSetups())
+	})
+}
+
+func TestOldReleaseWithTheFirstSharedPauseSharesRedis(t *testing.T) {
 	t.Parallel()
 	released := fixture.BuildCommit(t, "514b47b571c28828469312ae2e84a4b5db4bca33")
 
