@@ -11,12 +11,6 @@ import (
 	"strings"
 )
 
-// .ci/coverage sets these variables.
-const (
-	coverageVariable = "RABBITONCE_TEST_COVERAGE" // the folder for the counters of the programs that tests build
-	coveredVariable  = "RABBITONCE_TEST_COVERED"  // the packages to count, separated by commas
-)
-
 // withoutProfile keeps test builds quick: with default.pgo, every library is compiled once more.
 const withoutProfile = "-pgo=off"
 
@@ -54,11 +48,6 @@ func build(ctx context.Context, env []string, args ...string) (*Binary, error) {
 	root, err := ModuleRoot(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("build program: %w", err)
-	}
-	// The cover tool does not read overlays, and an edited program is not the product.
-	if dir := os.Getenv(coverageVariable); dir != "" && !slices.Contains(args, "-overlay") {
-		root = filepath.Join(root, "proxy/devtools/covered")
-		args = append(args, "-covermode=atomic", "-coverpkg=.,"+os.Getenv(coveredVariable), "-ldflags", "-X main.parent="+dir)
 	}
 	return buildIn(ctx, root, env, args...)
 }

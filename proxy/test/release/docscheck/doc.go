@@ -1,6 +1,6 @@
 // Package docscheck runs the commands shown in the documentation.
 //
-// Run it with `make docs-check`. The tests have their own network and hosts file (world_test.go), so the standard ports are
+// Run it with `make docs-commands`. The tests have their own network and hosts file (world_test.go), so the standard ports are
 // free and names such as rabbitmq, BROKER and POD resolve locally. Each code block runs unchanged in bash.
 //
 // docs/1-learn/quickstart.md runs from top to bottom in a copy of the repository, and must produce the output that it shows

@@ -44,7 +44,7 @@ func (u *tutorial) tryPublishers(t *testing.T) {
 	defer broker.Close()
 	for i, p := range publishers {
 		program := exec.CommandContext(t.Context(), p.interpreter, filepath.Join(repository, "docs/examples/publishers", p.file))
-		program.Env = append(os.Environ(), "NODE_PATH="+filepath.Join(repository, ".cache/clients/node_modules")) // from make docs-check
+		program.Env = append(os.Environ(), "NODE_PATH="+filepath.Join(repository, ".cache/clients/node_modules")) // from make docs-commands
 		if out, err := program.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v:\n%s", p.client, err, out)
 		}
