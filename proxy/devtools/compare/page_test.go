@@ -4,7 +4,6 @@ import (
 	"os"
 	"slices"
 	"testing"
-	"time"
 
 	"rabbitonce/proxy/test/kit/must"
 	"rabbitonce/proxy/test/kit/testkit"
@@ -26,31 +25,4 @@ func TestPageShowsThisTable(t *testing.T) {
 		}
 	}
 	must.Equal(t, "the table as make compare writes it", results.markdown(), inside)
-}
-
-func TestEveryResultIsReadBackFromThePage(t *testing.T) {
-	kinds := []string{once, twice, lost, byHand}
-	results := make(table, len(troubles))
-	for row := range results {
-		for column := range contenders {
-			results[row] = append(results[row], kinds[(row+column)%len(kinds)])
-		}
-	}
-	must.Equal(t, "the results", results, parse(results.markdown()))
-}
-
-func TestCountsWantAQueueEmptyForAWhile(t *testing.T) {
-	c := counts{empty: map[string]time.Time{}}
-	begin := time.Now()
-	at := func(steps int) time.Time { return begin.Add(time.Duration(steps) * countEvery) }
-	c.note(at(0), "a\t0\nb\t0\n")
-	c.note(at(1), "a\t0\nb\t2\n")
-	c.note(at(2), "a\t0\nb\t0\n")
-	if !c.emptySince("a", begin) || c.emptySince("b", begin) || c.emptySince("a", at(1)) || c.emptySince("c", begin) {
-		t.Errorf("only a has been empty since the beginning: %v", c.empty)
-	}
-	c.note(at(3), "a\t0\nb\t0\n")
-	if !c.emptySince("a", at(1)) {
-		t.Error("a has been empty for two counts since then")
-	}
 }

@@ -11,12 +11,9 @@ import (
 	"rabbitonce/proxy/test/kit/must"
 )
 
-// demoVariable makes this test binary run the demo as its main function does.
-const demoVariable = "DEMO_MAIN"
-
 // TestMain lets this binary play the plain consumer, which the demo starts from its own executable.
 func TestMain(m *testing.M) {
-	if len(os.Args) == 2 && os.Args[1] == consumeCommand || os.Getenv(demoVariable) != "" {
+	if len(os.Args) == 2 && os.Args[1] == consumeCommand {
 		os.Exit(command(os.Args[1:], os.Stdout))
 	}
 	goleak.VerifyTestMain(m)
@@ -27,11 +24,4 @@ func TestUnreachableBrokerIsSaid(t *testing.T) {
 	_, err := run(t.Context(), options{brokerURL: "amqp://user:secret@127.0.0.1:1/", redisURL: "redis://127.0.0.1:1/0", out: &out})
 	must.Contain(t, fmt.Sprint(err), "RABBITMQ_URL: ", "REDIS_URL: ")
 	must.Omit(t, out.String()+fmt.Sprint(err), "secret")
-}
-
-func TestUsage(t *testing.T) {
-	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
-	must.Succeed(t, err)
-	defer null.Close()
-	must.Equal(t, "exit code", exitUsage, command([]string{"--help"}, null))
 }

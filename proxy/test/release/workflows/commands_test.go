@@ -13,20 +13,14 @@ import (
 	"rabbitonce/proxy/test/kit/must"
 )
 
-// command is one run of go test, go vet, staticcheck or golangci-lint.
+// command is one run of go test.
 type command struct {
 	tags      []string // with "race" under the race detector
 	packages  []string // patterns from the root, such as dedup or proxy/...
 	run, skip string   // the top level of -run and -skip
 }
 
-var (
-	testProgram = regexp.MustCompile(`\bgo test |/gotestsum --format`)
-	vetProgram  = regexp.MustCompile(`\bgo vet `)
-	lintProgram = regexp.MustCompile(`/staticcheck `)
-
-	newLintProgram = regexp.MustCompile(`/golangci-lint run `)
-)
+var testProgram = regexp.MustCompile(`\bgo test |/gotestsum --format`)
 
 // dryRun returns the recipes that make would run for these targets, one to a line.
 func dryRun(t *testing.T, targets ...string) string {
@@ -47,11 +41,11 @@ func isChoiceOfTheCaller(variable string) bool {
 	return strings.HasPrefix(variable, "MAKEFLAGS=") || strings.HasPrefix(variable, "TEST=")
 }
 
-// commandsOf finds the runs of one program in recipes.
-func commandsOf(program *regexp.Regexp, recipes string) []command {
+// commandsOf finds the runs of go test in recipes.
+func commandsOf(recipes string) []command {
 	var commands []command
 	for line := range strings.Lines(recipes) {
-		if program.MatchString(line) {
+		if testProgram.MatchString(line) {
 			commands = append(commands, parseCommand(line))
 		}
 	}
@@ -67,7 +61,7 @@ func parseCommand(line string) command {
 		topLevel, _, _ := strings.Cut(word, "/")
 
 		switch {
-		case previous == "-tags" || previous == "--build-tags":
+		case previous == "-tags":
 			c.tags = append(c.tags, strings.Split(word, ",")...)
 		case previous == "-run":
 			c.run = topLevel

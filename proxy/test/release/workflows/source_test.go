@@ -82,17 +82,3 @@ func (f sourceFile) isBuiltWith(tags []string) bool {
 		return slices.Contains(tags, tag) || slices.Contains(platformTags, tag)
 	})
 }
-
-func (f sourceFile) isForOtherPlatforms() bool {
-	return slices.ContainsFunc(platformTags, func(tag string) bool { return strings.Contains(f.constraint.String(), "!"+tag) })
-}
-
-// tags lists those that the file's constraint mentions, apart from the platform's and the race detector's.
-func (f sourceFile) tags() []string {
-	if f.constraint == nil {
-		return nil
-	}
-
-	words := strings.FieldsFunc(f.constraint.String(), func(r rune) bool { return strings.ContainsRune(" !&|()", r) })
-	return slices.DeleteFunc(words, func(tag string) bool { return tag == "race" || slices.Contains(platformTags, tag) })
-}

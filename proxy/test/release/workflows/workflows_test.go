@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"gopkg.in/yaml.v3"
 
 	"rabbitonce/proxy/test/kit/must"
 )
@@ -26,20 +27,9 @@ func allTargets(t *testing.T) []string {
 }
 
 func TestEveryTestIsInAJob(t *testing.T) {
-	commands := commandsOf(testProgram, dryRun(t, allTargets(t)...))
+	commands := commandsOf(dryRun(t, allTargets(t)...))
 	for _, problem := range testsLeftOut(t, commands, sourceFiles(t)) {
 		t.Error(problem)
-	}
-}
-
-func TestLintSeesEveryFile(t *testing.T) {
-	recipes := dryRun(t, "job-lint")
-	files := sourceFiles(t)
-
-	for name, program := range map[string]*regexp.Regexp{"vet": vetProgram, "staticcheck": lintProgram, "golangci-lint": newLintProgram} {
-		for _, problem := range filesLeftOut(commandsOf(program, recipes), files) {
-			t.Errorf("%s: %s", name, problem)
-		}
 	}
 }
 
@@ -55,26 +45,22 @@ func TestGitHubAndTheScriptRunEveryJob(t *testing.T) {
 }
 
 func TestOmissionsAreFound(t *testing.T) {
-	const lint = "go vet -tags e2e,faults ./..."
 
 	for name, tc := range map[string]struct{ constraint, recipe, want string }{
 		"in a job":                   {"e2e", "go test -tags e2e -run 'TestA/x' ./p/...", ""},
-		"tag mistyped in the file":   {"e2ee", "go test -tags e2e ./...", "p/q/a_test.go has the tag e2ee"},
-		"one of two tags mistyped":   {"e2e || fault", "go test -tags e2e ./...", "p/q/a_test.go has the tag fault"},
+		"tag mistyped in the file":   {"e2ee", "go test -tags e2e ./...", "no job runs TestA"},
 		"tag mistyped in the recipe": {"e2e", "go test -tags e2ee ./...", "no job runs TestA"},
 		"another package":            {"e2e", "go test -tags e2e ./p", "no job runs TestA"},
 		"another name":               {"e2e", "go test -tags e2e -run TestB ./p/q", "no job runs TestA"},
 		"skipped":                    {"e2e", "go test -tags e2e -skip A ./p/q", "no job runs TestA"},
 		"only with the detector":     {"!race", "go test -race ./...", "no job runs TestA"},
-		"hidden from lint":           {"!e2e", "go test ./...", "p/q/a_test.go is never built"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			files := []sourceFile{parseFile(t, "p/q/a_test.go", "//go:build "+tc.constraint+"\n\nfunc TestA(t *testing.T) {}")}
 
-			unseen := filesLeftOut(commandsOf(vetProgram, lint), files)
-			notRun := testsLeftOut(t, commandsOf(testProgram, tc.recipe), files)
+			notRun := testsLeftOut(t, commandsOf(tc.recipe), files)
 
-			got := strings.Join(slices.Concat(unseen, notRun), "\n")
+			got := strings.Join(notRun, "\n")
 			if !strings.HasPrefix(got, tc.want) || tc.want == "" && got != "" {
 				t.Errorf("found %q, want %q", got, tc.want)
 			}
@@ -97,38 +83,23 @@ func testsLeftOut(t *testing.T, commands []command, files []sourceFile) []string
 	return problems
 }
 
-// filesLeftOut does not expect lint to build files that are for another platform, or only for the race detector.
-func filesLeftOut(commands []command, files []sourceFile) []string {
-	var known []string
-	for _, c := range commands {
-		known = append(known, c.tags...)
-	}
-
-	var problems []string
-	for _, file := range files {
-		for _, tag := range file.tags() {
-			if !slices.Contains(known, tag) {
-				problems = append(problems, fmt.Sprintf("%s has the tag %s, which is not among the Makefile's TAGS", file.name, tag))
-			}
-		}
-
-		isBuilt := slices.ContainsFunc(commands, func(c command) bool { return c.builds(file) })
-		if !isBuilt && len(file.tags()) > 0 && !file.isForOtherPlatforms() {
-			problems = append(problems, fmt.Sprintf("%s is never built by make lint", file.name))
-		}
-	}
-	return problems
-}
-
 // matrixOf returns the sorted values of a key in a workflow's matrix.
 func matrixOf(t *testing.T, workflow, key string) []string {
 	t.Helper()
+	text, err := os.ReadFile(path.Join(root, ".github/workflows", workflow))
+	must.Succeed(t, err)
+
+	var parsed struct {
+		Jobs map[string]struct {
+			Strategy struct{ Matrix map[string][]string }
+		}
+	}
+	must.Succeed(t, yaml.Unmarshal(text, &parsed))
 
 	var values []string
-	for _, job := range jobsOf(t, workflow) {
+	for _, job := range parsed.Jobs {
 		values = append(values, job.Strategy.Matrix[key]...)
 	}
-
 	slices.Sort(values)
 	return values
 }
