@@ -1,4 +1,5 @@
-# Settings of golangci-lint. vet and staticcheck are not among its linters: make lint runs them itself, on all code.
+# Settings of golangci-lint. The linters that are enabled here judge only new lines. make lint also has it run gofumpt,
+# vet, staticcheck and unused, on all code.
 version: "2"
 
 run:
@@ -28,10 +29,18 @@ linters:
     nolintlint:
       require-explanation: true
       require-specific: true
+    staticcheck:
+      # staticcheck's own default
+      checks: [all, -QF*, -SA9003, -ST1000, -ST1003, -ST1016, -ST1020, -ST1021, -ST1022, -ST1023]
   exclusions:
     rules:
       - linters: [errcheck]
         text: Error return value of `(.*\.Close|fmt\.Fprint(f|ln)?)` is not checked
+
+formatters:
+  settings:
+    gofumpt:
+      module-path: rabbitonce # without a dot, it would pass for a part of the standard library
 
 issues:
   max-issues-per-linter: 0

@@ -14,7 +14,6 @@ updates:
       - /.ci/modules/cyclonedx-gomod
       - /.ci/modules/deadcode
       - /.ci/modules/etcd
-      - /.ci/modules/gofumpt
       - /.ci/modules/golangci-lint
       - /.ci/modules/gotestsum
       - /.ci/modules/govulncheck
@@ -22,7 +21,6 @@ updates:
       - /.ci/modules/helm-docs
       - /.ci/modules/kustomize
       - /.ci/modules/nfpm
-      - /.ci/modules/staticcheck
     schedule:
       interval: weekly
     # Go marks a tool's module as indirect, and Dependabot skips those by default. The tools choose their own libraries.
@@ -40,8 +38,6 @@ updates:
       - { dependency-type: all, dependency-name: gotest.tools/gotestsum }
       - { dependency-type: all, dependency-name: helm.sh/helm/v3 }
       - { dependency-type: all, dependency-name: helm.sh/helm/v4 }
-      - { dependency-type: all, dependency-name: honnef.co/go/tools }
-      - { dependency-type: all, dependency-name: mvdan.cc/gofumpt }
       - { dependency-type: all, dependency-name: sigs.k8s.io/kustomize/kustomize/v5 }
     groups:
       tools:

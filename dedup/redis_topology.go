@@ -26,7 +26,7 @@ func (h slotsOnly) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 		}
 
 		// If both commands fail, go-redis reports only the error of this one. So it must be the node's own.
-		//lint:ignore SA1019 its successor gives the plain port
+		//nolint:staticcheck // deprecated, but its successor gives the plain port
 		if err := h.node.ClusterSlots(ctx).Err(); err != nil {
 			return err
 		}
