@@ -45,7 +45,6 @@ func TestGitHubAndTheScriptRunEveryJob(t *testing.T) {
 }
 
 func TestOmissionsAreFound(t *testing.T) {
-
 	for name, tc := range map[string]struct{ constraint, recipe, want string }{
 		"in a job":                   {"e2e", "go test -tags e2e -run 'TestA/x' ./p/...", ""},
 		"tag mistyped in the file":   {"e2ee", "go test -tags e2e ./...", "no job runs TestA"},
