@@ -62,7 +62,8 @@ func (r *Reading) holdsDeadLettersBack(deadLetters, source Limits) bool {
 
 // reserve checks whether the queue has room for a dead letter of this size. If so, it counts the dead letter as
 // admitted and returns "". Otherwise it returns the policy key of the limit that would be exceeded.
-// Another replica can still publish at the same moment. The caller must hold c.lock.
+// Another replica can still publish at the same moment, so a nearly full queue can overflow and lose its oldest dead
+// letter. The caller must hold c.lock.
 func (c *capacity) reserve(ctx context.Context, queue string, limits Limits, size int64) (string, error) {
 	depths := c.depths(ctx, []string{queue}) // omits a missing queue
 	if depths == nil || ctx.Err() != nil {
