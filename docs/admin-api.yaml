@@ -750,7 +750,7 @@ components:
         was: {$ref: '#/components/schemas/Record', description: "the record that was deleted"}
         next: {type: string, description: "in words: what happens to a duplicate now"}
     RedriveRequest:
-      description: "The options of `rabbitonce redrive`, see docs/5-reference/commands.md#options"
+      description: "The options of `rabbitonce redrive`, see `rabbitonce help redrive`"
       type: object
       properties:
         body: {type: string, description: "only bodies whose SHA-256 begins with these 12 digits"}
