@@ -11,7 +11,7 @@ import (
 // Sign is what makes a success look like an error.
 type Sign uint8
 
-// The signs. docs/5-reference/[Answer.Sign] shows what overrides each.
+// The signs. [Answer.Sign] shows what overrides each.
 const (
 	None Sign = iota
 	SourceCode
