@@ -60,6 +60,7 @@ func (r *Reading) obstacleTo(wanted config.Binding, source queueRules, deadLette
 	target, _ := source.deadLetterTarget()
 	reachable := r.exchangesBehind(wanted.Exchange, target.Exchange)
 	feedsSource := func(b binding) bool { return slices.Contains(reachable, b.Source) }
+	hasWantedKey := func(b binding) bool { return b.Source != defaultExchange && b.Key == wanted.Key }
 	returns := func(key string) bool { return r.routeOf(source, key).returns }
 	whenBound := r.withBinding(wanted, deadLetterQueue).routeOf(source, source.Name)
 
@@ -68,12 +69,22 @@ func (r *Reading) obstacleTo(wanted config.Binding, source queueRules, deadLette
 		return "the management API does not show the queue's bindings"
 	case slices.ContainsFunc(incoming, feedsSource), slices.ContainsFunc(r.likelyKeys(source), returns):
 		return remedy.Prose("the exchange also leads to " + source.Name)
+	case slices.ContainsFunc(incoming, hasWantedKey): // other subscribers to that key may share the exchange
+		return "publishers use that key too, so it could collect the dead letters of other queues"
+	case r.mayHaveLengthLimit(deadLetterQueue, source.version):
+		return "that queue has a length limit, so they could displace its dead letters"
 	case r.exchanges[wanted.Exchange].Type == typeTopic && hasWildcard(wanted.Key):
 		return "the exchange would take the queue's name as a wildcard"
 	case whenBound.arrives != Yes || whenBound.returns:
 		return "that queue would not keep them"
 	}
 	return ""
+}
+
+// mayHaveLengthLimit reports whether any rules that may be in force on a queue limit its length.
+func (r *Reading) mayHaveLengthLimit(queue string, version int) bool {
+	possible, _ := r.rulesOf(Declared{Name: queue}, version)
+	return slices.ContainsFunc(possible, func(rules queueRules) bool { return len(rules.lengthLimits()) > 0 })
 }
 
 // exchangesBehind returns these exchanges, and all that their known bindings lead to, by any key.
