@@ -179,14 +179,10 @@ func (f *dangerFinder) checkDeadLetterTTL() {
 
 	remedy := f.adviseRemoving(ttl)
 
-	// With its own dead-letter exchange, DEADLETTER_QUEUE may be the team's delay queue, which needs its TTL. Dead letters
-	// would vanish behind it, because their key is the queue's name, or else return and fail for ever.
-	_, hasExchange := f.queue.deadLetterTarget()
-	if hasExchange && f.role == roleDeadLetters && !f.sharesExchangeWithSource(ttl) {
-		// No command to paste before that is decided.
-		if f.canShield(ttl) {
-			remedy = f.adviseNarrowing()
-		} else if ttl.policy != nil && ttl.policy.isOnlyFor(f.queue.Name) {
+	// A delay queue needs its TTL. Dead letters would vanish behind it, because their key is the queue's name, or else
+	// return and fail for ever.
+	if f.role == roleDeadLetters && f.mayBeDelayQueue(f.queue) {
+		if ttl.policy != nil && ttl.policy.isOnlyFor(f.queue.Name) { // no command to paste before that is decided
 			remedy = "remove the key from the policy"
 		}
 		remedy = "dead letters need a queue that keeps them. If this is a delay queue of your own, leave it as it is: " +
@@ -197,16 +193,20 @@ func (f *dangerFinder) checkDeadLetterTTL() {
 	f.warn(ttl, effect, remedy)
 }
 
-// sharesExchangeWithSource reports whether the queue's TTL and dead-letter exchange both come from a policy that is meant for
-// the source queue. They then do not show a delay queue.
-func (f *dangerFinder) sharesExchangeWithSource(ttl setting) bool {
-	policy := ttl.policy
-	if policy == nil || policy != f.queue.exchangeSetting().policy {
+// mayBeDelayQueue reports whether DEADLETTER_QUEUE, under these rules, may be the team's delay queue. A TTL and a dead-letter
+// exchange suggest that, unless both come from a policy that is meant for the source queue.
+func (f *dangerFinder) mayBeDelayQueue(rules queueRules) bool {
+	ttl, hasTTL := rules.numberSetting(keyTTL)
+	exchange, hasExchange := rules.textSetting(keyExchange)
+	if !hasTTL || !hasExchange {
 		return false
 	}
+	if ttl.policy == nil || ttl.policy != exchange.policy {
+		return true
+	}
 
-	_, coversSource := f.rulesUnder(policy, f.cfg.Name)
-	return coversSource
+	_, coversSource := f.rulesUnder(ttl.policy, f.cfg.Name)
+	return !coversSource
 }
 
 // adviseMovingDeadLetters selects only rabbitonce's reasons. The broker's dead letters in a delay queue are the team's

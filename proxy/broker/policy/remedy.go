@@ -42,8 +42,7 @@ func (f *dangerFinder) adviseRedeclaring() remedy.Text {
 // queue's own policy must differ from the shared policy.
 func (f *dangerFinder) adviseOwnPolicy(s setting, difference string) remedy.Text {
 	// Our own quorum queues need no policy, so it is enough to exclude them from the policy that sets the key.
-	isOurQueue := f.role == roleWait || f.role == roleDeadLetters
-	needsNoPolicy := isOurQueue && f.queue.Type == broker.TypeQuorum
+	needsNoPolicy := f.isOurQueue() && f.queue.Type == broker.TypeQuorum
 	if needsNoPolicy && s.policy.has(s.key) {
 		return f.adviseNarrowing()
 	}

@@ -21,10 +21,13 @@ const shieldPriority = 100
 // canShield reports whether a shield removes the danger of a setting. None outranks an operator policy, and the keys of
 // a policy that only may apply must not replace those in force.
 func (f *dangerFinder) canShield(s setting) bool {
-	isOurQueue := f.role == roleWait || f.role == roleDeadLetters
 	isShared := s.policy != nil && !s.policy.isOnlyFor(f.queue.Name)
+	return f.isOurQueue() && isShared && s.policy.kind == regularPolicy && !f.guessed
+}
 
-	return isOurQueue && isShared && s.policy.kind == regularPolicy && !f.guessed
+// isOurQueue reports whether the queue serves only rabbitonce, so that the team depends on no key of its policy.
+func (f *dangerFinder) isOurQueue() bool {
+	return f.role == roleWait || f.role == roleDeadLetters && !f.mayBeDelayQueue(f.queue)
 }
 
 // adviseShield returns the advice to set a shield. It is the same for all dangers of one policy, so one command ends them.
@@ -55,7 +58,7 @@ func (f *dangerFinder) shieldAgainst(shared *Policy) Policy {
 	var names []string // as regular expressions
 	needsNoLimit := shared.has(keyDeliveryLimit)
 
-	if rules, isCovered := f.rulesUnder(shared, f.cfg.DeadLetterQueue); isCovered {
+	if rules, isCovered := f.rulesUnder(shared, f.cfg.DeadLetterQueue); isCovered && !f.mayBeDelayQueue(rules) {
 		names = append(names, regexp.QuoteMeta(f.cfg.DeadLetterQueue))
 
 		_, isLimited := rules.deliveryLimit()

@@ -243,7 +243,7 @@ func TestNoRemedyChangesAPolicyForOtherQueues(t *testing.T) {
 		"a length limit":       {under(`p ^orders 0 {"dead-letter-exchange":"bound","max-length":5}`), []string{shield}},
 		"an overflow":          {under(`p ^orders 0 {"overflow":"drop-head"}`), []string{shield}},
 		"an unknown pattern":   {under(`p dead(?!x) 0 {"expires":9}`), []string{"out orders and", "out orders.dead", "out orders.wait"}},
-		"a delay queue":        {under(`p dead 0 ` + parks), []string{"leaves out orders.dead"}},
+		"a delay queue":        {under(`p dead 0 ` + parks), []string{"a higher priority and no message-ttl"}},
 		"a delivery limit":     {under(`p s$ 0 {"delivery-limit":1}`), []string{"^orders$, a higher priority and delivery-limit 20"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -309,6 +309,35 @@ func TestOneShieldEndsAllDangersOfASharedPolicy(t *testing.T) {
 
 			c.policies = append(c.policies, c.want)
 			must.Equal(t, "dangers under the shield", 0, len(ofOwnQueues(c.situation)))
+		})
+	}
+}
+
+func TestADelayQueueKeepsItsTTLUnderTheRemediesForOtherKeys(t *testing.T) {
+	const delays = `"message-ttl":9,"dead-letter-exchange":"bound"`
+
+	for name, c := range map[string]struct {
+		policy string
+		want   []string // a part of each remedy
+	}{
+		"a length limit": {
+			`p \.retry$ 0 {"max-length":9,` + delays + `}`,
+			[]string{"leave it as it is", "a higher priority and no max-length"},
+		},
+		"the wait queues are covered too": {
+			`p ^orders\. 0 {"expires":9,` + delays + `}`,
+			[]string{"leave it as it is", "a higher priority and no expires", `rabbitonce-orders-wait '^(orders\.wait\.`},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dangers := under(c.policy).set("DEADLETTER_QUEUE=orders.retry").judge(t).Dangers
+			if len(dangers) != len(c.want) {
+				t.Fatalf("dangers: %v", dangers)
+			}
+			for i, d := range dangers {
+				must.Contain(t, d.Remedy.String(), c.want[i])
+				must.Omit(t, strings.Join(d.Remedy.Commands(), "\n"), `orders\.retry`)
+			}
 		})
 	}
 }
