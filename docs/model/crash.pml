@@ -27,7 +27,8 @@
  *   - A replica doubts at most as many deliveries as the dead senders' PREFETCH, and unlists those senders after three
  *     minutes of consuming. Otherwise a whole backlog could become dead letters.
  *   - A stopping replica that cannot leave the list returns its deliveries through a wait queue, which removes the
- *     broker's redelivered flag. Otherwise they would become needless dead letters if Redis stopped first.
+ *     broker's redelivered flag. Otherwise they would become needless dead letters if Redis stopped first. It
+ *     requeues those that are ordered or can expire, because a copy keeps neither position nor expiry.
  */
 mtype = { absent, claimed, done };
 

@@ -51,8 +51,11 @@ func (a *Attempt) wakeSender() error {
 }
 
 // wouldRaiseDoubt reports whether requeueing a delivery would make it pass for one that was sent. That is so if this replica
-// is stopping and cannot tell the store, which is then likely to restart.
+// is stopping and cannot tell the store, which is then likely to restart. It is false if a copy would do more harm than
+// the doubt, by losing the message's position or outliving its expiry.
 func (d *Deliverer) wouldRaiseDoubt(drainCtx context.Context, m *message.Message) bool {
 	isStopping := errors.Is(context.Cause(drainCtx), message.ErrDraining)
-	return isStopping && !m.Redelivered && !d.Cfg.Ordering.Enabled() && !d.Senders.Leave()
+	mayCopy := !d.Cfg.Ordering.Enabled() && m.Expiry == message.ExpiryNone
+
+	return isStopping && !m.Redelivered && mayCopy && !d.Senders.Leave()
 }
