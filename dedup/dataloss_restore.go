@@ -238,13 +238,13 @@ func (r *restorer) findLost(ctx context.Context, records []knownRecord) (lost []
 
 	for i, known := range records {
 		found := replies[i]
-		hasExpired := known.lease == nil && known.expires <= found.now
+		isTooOld := known.lease == nil && known.knownUntil <= found.now
 
 		switch {
 		case isForeign(errs[i]):
 		case errs[i] != nil:
 			return nil, nil, errs[i]
-		case !hasExpired && known.record.outranks(found.record):
+		case !isTooOld && known.record.outranks(found.record):
 			lost = append(lost, known)
 			writes = append(writes, known.writeOver(found))
 		}

@@ -366,3 +366,49 @@ func TestSeveralForgetsLeaveTheOtherRecordsProtected(t *testing.T) {
 		})
 	}
 }
+
+// Catches: an unknown outcome that comes back once the success that has settled it has expired.
+func TestAnUnknownOutcomeDoesNotOutliveItsSuccess(t *testing.T) {
+	t.Parallel()
+	const key, retention = "rabbitonce:orders:1", time.Second
+
+	for _, outcome := range []string{"an unknown dead letter", "an unknown retry"} {
+		for moment, restartsFirst := range map[string]bool{"a restart before the expiry": true, "a restart after it": false} {
+			t.Run(outcome+", "+moment, func(t *testing.T) {
+				t.Parallel()
+				server := newServer(t, syncsEverySecond...)
+				replica, operator := startRemembering(t, server.config()), openStore(t, server.config())
+				restart := func() { stopAndStart(t, server); replica.mark() }
+
+				request := claimRequest(key)
+				request.Retention = retention
+				must(t, errOf(endings[outcome].end(replica.Store, wantClaim(t, replica.Store, request, Claimed).Lease)))
+				must(t, operator.Succeed(t.Context(), key, 204, payload, retention))
+
+				if restartsFirst {
+					restart()
+				}
+				time.Sleep(2 * retention)
+				if !restartsFirst {
+					restart()
+				}
+
+				wantClaim(t, replica.Store, claimRequest(key), Claimed)
+			})
+		}
+	}
+}
+
+func TestAnUnknownOutcomeIsWrittenAgainWithItsOwnExpiry(t *testing.T) {
+	t.Parallel()
+	server := newServer(t)
+	replica := startRemembering(t, server.config())
+	key := replica.leave("order", endings["an unknown dead letter"])
+
+	crashAndStart(t, server)
+	wantEqual(t, "restored", 1, replica.mark())
+
+	left, err := newClient(t, server).PTTL(t.Context(), key).Result()
+	must(t, err)
+	wantEqual(t, "outlasts all but one of its retentions", true, left > UnknownRetention(keep)-keep)
+}

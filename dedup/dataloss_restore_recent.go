@@ -21,7 +21,7 @@ const (
 // which counts up from 1. It is safe for concurrent use.
 //
 // The entries and their bytes are in two rings, and each entry links to the previous one in its bucket of the index.
-// A link to an overwritten entry ends the chain, so nothing is ever removed. That takes under 1 MB, and no
+// A link to an overwritten entry ends the chain, so nothing is ever removed. That takes about 1 MB, and no
 // allocation for a message. A map of keys would take twice as much.
 type recentRecords struct {
 	mu    sync.Mutex
@@ -45,7 +45,8 @@ type recentRing struct {
 
 // recentEntry describes one record in the ring.
 type recentEntry struct {
-	expires      int64 // by the store's clock, in Unix milliseconds; 0 once the record is dropped
+	expires      int64 // by the store's clock, in Unix milliseconds
+	knownUntil   int64 // see knownRecord; 0 once the record is dropped
 	start        int64 // the value of written before the ID was added
 	idLength     uint16
 	recordLength uint16
@@ -61,6 +62,10 @@ type knownRecord struct {
 	// Of a result:
 	position int64
 	expires  int64 // by the store's clock, in Unix milliseconds
+
+	// knownUntil ends the time in which a result may be written again, one retention after it was recorded. An unknown
+	// outcome expires later, but another process can settle it with a success, whose expiry must not pass for a loss.
+	knownUntil int64
 
 	// Of a claim:
 	lease *Lease
@@ -91,12 +96,13 @@ func (r *recentRecords) observe(batch []*request, sentAt time.Time) {
 		case req.err != nil || written == nil:
 		case req.reply.code == codeClaimed && written.createdByClaim() != 0:
 			known, _ := r.findLocked(req.op.key)
-			req.reply.remembered = known != nil && known.expires > req.reply.now
+			req.reply.remembered = known != nil && known.knownUntil > req.reply.now
 		case req.reply.code != codeApplied:
 		case req.op.kind == opClear:
 			r.dropLocked(req.op.key)
 		case mayRemember && isWorthRemembering(&req.op, written):
-			r.addLocked(req.op.key, written, expiryOf(written, &req.op, req.reply.now))
+			now := req.reply.now
+			r.addLocked(req.op.key, written, expiryOf(written, &req.op, now), now+req.op.retention)
 		}
 	}
 }
@@ -118,7 +124,7 @@ func isWorthRemembering(op *operation, written *record) bool {
 }
 
 // addLocked remembers a record in place of the oldest.
-func (r *recentRecords) addLocked(key string, rec *record, expires int64) {
+func (r *recentRecords) addLocked(key string, rec *record, expires, knownUntil int64) {
 	r.dropLocked(key)
 
 	base, messageID := splitKey(key)
@@ -144,6 +150,7 @@ func (r *recentRecords) addLocked(key string, rec *record, expires int64) {
 
 	entry := recentEntry{
 		expires:      expires,
+		knownUntil:   knownUntil,
 		start:        r.written,
 		idLength:     uint16(len(messageID)),
 		recordLength: uint16(len(encoded)),
@@ -194,7 +201,7 @@ func (r *recentRecords) atLocked(position int64) (*recentEntry, []byte) {
 // knownAtLocked returns the record at a position, and false if it has been dropped or overwritten.
 func (r *recentRecords) knownAtLocked(position int64) (knownRecord, bool) {
 	entry, messageID := r.atLocked(position)
-	if entry == nil || entry.expires == 0 {
+	if entry == nil || entry.knownUntil == 0 {
 		return knownRecord{}, false
 	}
 
@@ -202,7 +209,7 @@ func (r *recentRecords) knownAtLocked(position int64) (knownRecord, bool) {
 	rec, err := parseRecord(string(encoded), entry.expires)
 
 	key := r.bases[entry.base] + string(messageID)
-	return knownRecord{key: key, record: rec, position: position, expires: entry.expires}, err == nil
+	return knownRecord{key: key, record: rec, position: position, expires: entry.expires, knownUntil: entry.knownUntil}, err == nil
 }
 
 // findLocked returns the latest entry of a key and its position, or nil. Its record may be dropped or expired.
@@ -268,7 +275,7 @@ func (r *recentRecords) drop(key string) {
 
 func (r *recentRecords) dropLocked(key string) {
 	if entry, _ := r.findLocked(key); entry != nil {
-		entry.expires = 0
+		entry.knownUntil = 0
 	}
 }
 
@@ -282,7 +289,7 @@ func (r *recentRecords) recall(scope string) {
 	for position := max(1, r.latest-maxRecent+1); position <= r.latest; position++ {
 		entry, messageID := r.atLocked(position)
 		if entry != nil && isInScope(scope, r.bases[entry.base]+string(messageID)) {
-			entry.expires = 0
+			entry.knownUntil = 0
 		}
 	}
 }

@@ -26,6 +26,8 @@
  *     prevents a repeat before the next check-in, and after a loss on a shard that has no list.
  *   - Claims and unknown outcomes are written only after a proven loss. Otherwise the replica could bring back what a
  *     lookup at another replica has settled.
+ *   - A result is remembered for one retention, even if its record lives longer. Otherwise an unknown outcome could come
+ *     back after the success that has settled it has expired. The model has no retention.
  *   - A holder that finds its claim missing checks in, and tries once more. Otherwise it would cut its request off, and
  *     that unknown outcome would pass for a new message.
  *   - A record replaces an earlier state of the same message, or a claim that took it for new. A success replaces every
