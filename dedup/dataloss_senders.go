@@ -34,10 +34,13 @@ const (
 // A clean restart leads to needless doubts if Redis stops first, the replica stops before Redis is back, and one of
 // these holds:
 //   - The broker stops first too.
-//   - The queue has ORDERING.
+//   - The queue has ORDERING, or its messages can expire.
 //   - The replica holds redeliveries, as it does just after a restart or a pause.
 //   - A replica restarts again within doubtTime.
 //   - The replica was drained or paused, or the service was down, and Rest could not unlist it.
+//
+// A crash of Redis alone leads to doubts if its snapshot brings back a replica that has left. That line must count, because
+// the replica may have been killed after leaving, and the claims of its last requests are lost too.
 //
 // If Redis restarts within about a minute after a replica was killed, that counts as dying together, and a restart of a
 // replica in the next minutes leads to doubts too. So it can if Redis's scripts are flushed or evicted every few

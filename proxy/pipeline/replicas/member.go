@@ -91,7 +91,7 @@ func newSenders(opts Options) *dedup.Senders {
 	}
 
 	warn := func(atMost int) {
-		opts.Log.Warn("Redis and a replica have stopped together: its redeliveries count as unknown outcomes", "at_most", atMost)
+		opts.Log.Warn("Redis may have lost the claims of a stopped replica: its redeliveries count as unknown outcomes", "at_most", atMost)
 	}
 	return dedup.NewSenders(opts.Store, queue.Dedup.Prefix, queue.Dedup.Consumer, held, warn)
 }
