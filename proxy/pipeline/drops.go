@@ -1,6 +1,8 @@
 package pipeline
 
 import (
+	"time"
+
 	"slices"
 
 	"rabbitonce/proxy/broker"
@@ -19,6 +21,7 @@ func (w *wiring) newDropWatch() *drops.Watch {
 		GivesTrials:   func() bool { return !w.takesNoMessage() },
 		HasDeliveries: func() bool { return w.waits.Count() > 0 },
 		PeerTakesOver: w.peerTakesOver,
+		Lateness:      func() time.Duration { return time.Duration(w.symptoms.Report().LatenessSeconds * float64(time.Second)) },
 	})
 }
 

@@ -60,13 +60,11 @@ func describeStop(found *drops.Finding) string {
 // adviseRecovering says how to get back the messages that the broker has dropped.
 func (s *Snapshot) adviseRecovering(found *drops.Finding) remedy.Text {
 	r := found.Retention
-	const republish = "have the publishers send that time's messages again, with the same IDs. " +
-		"To keep such messages in future, give the queue a dead-letter exchange: `rabbitonce check` says how."
 	const earlierStops = " To include earlier stops, move --since back."
 
 	switch r.Kept {
 	case policy.No:
-		return "When the queue is consumed again, " + republish
+		return "When the queue is consumed again, " + adviseResending(found)
 	case policy.Unknown:
 		search := "Look for a policy with a dead-letter exchange: " + s.rabbitmqctl("list_policies")
 		if r.ArgumentsUnread {
@@ -74,7 +72,7 @@ func (s *Snapshot) adviseRecovering(found *drops.Finding) remedy.Text {
 		}
 
 		return search + ". If the queue has one, run " + redriveDropped(found, "NAME") + " with the name of the queue behind it." +
-			earlierStops + " If the queue has none, " + republish
+			earlierStops + " If the queue has none, " + adviseResending(found)
 	}
 
 	const options = " If there are many, add a --rate that the service keeps up with, or the broker drops them again." + earlierStops
@@ -91,6 +89,24 @@ func (s *Snapshot) adviseRecovering(found *drops.Finding) remedy.Text {
 	return remedy.Sprintf("Find the queue that is bound to the exchange %q: ", r.Exchange) +
 		s.rabbitmqctl("list_bindings") + ". " +
 		"When the stop is over, run " + redriveDropped(found, "NAME") + " with that queue's name." + options
+}
+
+// adviseResending says what to do about messages that no exchange has kept. It continues a sentence.
+func adviseResending(found *drops.Finding) remedy.Text {
+	const prevention = " To keep such messages in future, give the queue a dead-letter exchange: `rabbitonce check` says how."
+
+	if found.PublishedSince.IsZero() {
+		return "have the publishers resend every message that the service lacks, with the same IDs and bodies. " +
+			"The queue had a backlog of unknown age, so lost messages can be much older than the stop." + prevention
+	}
+
+	since := found.PublishedSince.Truncate(time.Minute).UTC().Format(time.RFC3339)
+
+	return remedy.Sprintf("have the publishers resend all messages since %s, with the same IDs and bodies. ", since) +
+		"That is before the stop, because messages that were already waiting can be lost too. Go back further for an earlier stop. " +
+		"rabbitonce skips a message that its store records as done. " +
+		"If the records do not reach back that far, as after a loss or beyond DEDUP_RETENTION, resend only what the service lacks." +
+		prevention
 }
 
 // redriveDropped selects by reason, because the same queue can hold rejected messages whose work may be done. It selects

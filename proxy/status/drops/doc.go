@@ -17,6 +17,11 @@
 //   - This replica has lost the store, and so cannot see that other replicas are working.
 //   - Under a TTL of less than a minute, this replica has just started, and has not yet noticed another consumer.
 //
+// A dropped message can be older than [Finding.PublishedSince]:
+//   - The service had scheduled it for a time during the stop.
+//   - It was sent back from the dead letters just before the stop.
+//   - Under a length limit, it had waited behind a long backlog, and was then waiting for a retry when the queue ran empty.
+//
 // These drops go unnoticed:
 //   - The limit is unknown, as in a policy that was not read.
 //   - The limit is a message's own expiration, or is max-length-bytes. AMQP does not count a queue's bytes.

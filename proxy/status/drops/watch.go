@@ -14,6 +14,9 @@ const (
 	checkInterval = time.Second
 	// strangerLife outlasts the pause between two rounds of package backlog, each of which reports a stranger again.
 	strangerLife = 45 * time.Second
+	// longestHold is how long any replica can have held a message that it returns to the queue. It is the broker's default
+	// consumer_timeout.
+	longestHold = 30 * time.Minute
 )
 
 // Options connect a Watch to its pipeline.
@@ -27,6 +30,8 @@ type Options struct {
 	HasDeliveries func() bool
 	// PeerTakesOver reports whether another replica is known to take them. It may ask the store.
 	PeerTakesOver func() bool
+	// Lateness returns the age of the oldest message that waits for a retry, from its first claim.
+	Lateness func() time.Duration
 }
 
 // Report is what is known about the drops of one queue.
@@ -43,6 +48,9 @@ type Finding struct {
 	Began     time.Time
 	Until     time.Time        // the end of the stop, or the latest check if it goes on
 	Retention policy.Retention // as it was then, because an operator may have changed it since
+
+	// PublishedSince is when the oldest of the dropped messages can have been published. It is zero if that is unknown.
+	PublishedSince time.Time
 }
 
 // Watch judges the stops of one queue. It is safe for concurrent use.
@@ -50,8 +58,9 @@ type Watch struct {
 	opts Options
 
 	mu         sync.Mutex
-	stop       *stop  // nil unless the queue is stopped
-	count      *count // the latest; nil before the first
+	stop       *stop     // nil unless the queue is stopped
+	count      *count    // the latest; nil before the first
+	idleAt     time.Time // of the latest count at which no message waited in the queue or in this replica
 	strangerAt time.Time
 	latest     *Finding // replaced, never changed
 }
@@ -62,6 +71,8 @@ type count struct{ ready, consumers int }
 // stop is a time in which no consumer takes the queue's messages.
 type stop struct {
 	began           time.Time
+	idleAt          time.Time     // that of the Watch when the stop began
+	lateness        time.Duration // when the stop began
 	emptyAt         time.Time     // the latest count of 0 before any count had messages; at first, began
 	longestGap      time.Duration // between two values of emptyAt, in which a message can have come and expired unseen
 	hadMessages     bool          // a later count of 0 may mean that they have expired
@@ -91,6 +102,7 @@ func (w *Watch) Report() Report {
 func (w *Watch) NoteCount(ready, consumers int) {
 	retention := w.opts.Retention()
 	givesTrials := w.opts.GivesTrials()
+	isIdle := ready == 0 && !w.opts.HasDeliveries()
 	isFull := func(ready int) bool { return retention.Length != nil && int64(ready) >= *retention.Length }
 
 	w.mu.Lock()
@@ -98,6 +110,9 @@ func (w *Watch) NoteCount(ready, consumers int) {
 
 	hasFilled := w.count != nil && !isFull(w.count.ready) && isFull(ready)
 	w.count = &count{ready: ready, consumers: consumers}
+	if isIdle {
+		w.idleAt = time.Now()
+	}
 
 	s := w.stop
 	if s == nil {
@@ -134,6 +149,7 @@ func (w *Watch) check() {
 	// A stop is timed even without a limit: a replica that starts without its broker learns the limits only at the end.
 	retention := w.opts.Retention()
 	hasDeliveries := w.opts.HasDeliveries()
+	lateness := w.opts.Lateness()
 	peerTakesOver := retention.IsLimited() && w.opts.PeerTakesOver()
 
 	w.mu.Lock()
@@ -146,7 +162,7 @@ func (w *Watch) check() {
 	}
 
 	if w.stop == nil {
-		w.stop = &stop{began: time.Now(), emptyAt: time.Now()}
+		w.stop = &stop{began: time.Now(), emptyAt: time.Now(), idleAt: w.idleAt, lateness: lateness}
 	}
 	if isHeld {
 		w.stop.noteDeliveries(hasDeliveries)
@@ -191,7 +207,27 @@ func (s *stop) judge(retention policy.Retention) *Finding {
 		return nil
 	}
 
-	return &Finding{Expired: expired, Filled: filled, Began: s.began, Until: time.Now(), Retention: retention}
+	found := &Finding{Expired: expired, Filled: filled, Began: s.began, Until: time.Now(), Retention: retention}
+	found.PublishedSince = s.publishedSince(found)
+	return found
+}
+
+// publishedSince reaches back before the stop. When that began, messages already waited in the queue, in a replica, or for
+// a retry. A TTL bounds how long they were in the queue. Under a length limit, only the latest idle moment does.
+func (s *stop) publishedSince(found *Finding) time.Time {
+	oldestClaim := s.began.Add(-s.lateness)
+	ttl := found.Retention.TTL
+
+	switch {
+	case found.Expired, ttl != nil && s.idleAt.Before(oldestClaim.Add(-*ttl)):
+		return oldestClaim.Add(-*ttl - longestHold)
+	case s.idleAt.IsZero():
+		return time.Time{}
+	case s.idleAt.Before(oldestClaim):
+		return s.idleAt.Add(-longestHold)
+	default:
+		return oldestClaim.Add(-longestHold)
+	}
 }
 
 // longestWait returns how long a message may have waited during the stop.
