@@ -35,6 +35,8 @@ func TestCommands(t *testing.T) {
 		"inspect, no ID":       {[]string{"inspect"}, command.ExitUsage, "", "usage: rabbitonce inspect QUEUE [ID]"},
 		"inspect, no settings": {[]string{"inspect", "orders", "one"}, command.ExitUsage, "", "QUEUES: is required"},
 		"forget, no settings":  {[]string{"forget", "orders", "one", "--done"}, command.ExitUsage, "", "REDIS_URL: is required"},
+		"list, no settings":    {[]string{"dead-letters", "list", "orders"}, command.ExitUsage, "", "settings with --env-file FILE"},
+		"check, no settings":   {[]string{"check"}, command.ExitUsage, "no required setting is set", "the configuration is invalid"},
 		"healthcheck, nothing": {[]string{"healthcheck"}, command.ExitFailed, "", "healthcheck"},
 	}
 	for name, tt := range tests {

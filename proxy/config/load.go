@@ -16,7 +16,7 @@ import (
 func Load(environ []string, version string) (*Config, error) {
 	cfg, problems := Parse(environ)
 	if len(problems) > 0 {
-		return nil, Error{Problems: Texts(problems)}
+		return nil, Error{Problems: Texts(problems), lacksAllRequired: LacksAllRequired(problems)}
 	}
 
 	cfg.Version = version

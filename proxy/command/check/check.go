@@ -155,6 +155,9 @@ const invalidConfig = "not checked: the configuration is invalid"
 // blameEnvFile returns the texts of the problems. If readErr is not nil, it replaces those of unset settings, which are
 // probably in the file that could not be read.
 func blameEnvFile(problems []config.Problem, readErr error) []string {
+	if readErr == nil && config.LacksAllRequired(problems) {
+		return append([]string{config.NoSettings}, config.Texts(problems)...)
+	}
 	if readErr == nil {
 		return config.Texts(problems)
 	}
