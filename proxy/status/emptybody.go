@@ -10,7 +10,7 @@ func emptyBodySkipped(s *Snapshot) *Notice {
 
 	return &Notice{
 		What:      "messages with an empty body were skipped as duplicates",
-		Meanwhile: "Their ID is a hash, which ignores headers. If they are different events, only the first was processed.",
+		Meanwhile: "Their ID is a hash, which ignores headers. If they are different events, only the first was processed." + idProblemEnds,
 		Remedy: "Join the hash with the header that names the event, as in DEDUP_ID_FROM=hash+header:event-id,hash. " +
 			"Keep any other places before it. Then restart all replicas, and publish the skipped events again.",
 		Said: "the last at " + Clock(*s.LastSkippedEmptyBody),

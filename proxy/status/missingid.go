@@ -10,6 +10,9 @@ import (
 // idProblemShownFor covers the day of observing that docs/2-adopt/migration.md advises, so that one nightly message is noticed.
 const idProblemShownFor = 24 * time.Hour
 
+// idProblemEnds ends the Meanwhile of a notice that is shown for that long.
+const idProblemEnds = " This notice ends 24 hours after the last such message, or when this replica restarts."
+
 // WithoutID describes the messages that a queue has forwarded without an ID, and therefore without deduplication.
 type WithoutID struct {
 	Deliveries uint64    `json:"deliveries"` // since the start
@@ -51,7 +54,7 @@ func (w *WithoutID) notice() *Notice {
 	return &Notice{
 		What: "messages without an ID are forwarded without deduplication",
 		Meanwhile: "Their requests have no Idempotency-Key. The service must process each one: " +
-			"if it takes the empty key for a duplicate, the message is lost.",
+			"if it takes the empty key for a duplicate, the message is lost." + idProblemEnds,
 		Remedy: w.remedy(),
 		Said:   fmt.Sprintf("%d since the start, the last at %s", w.Deliveries, Clock(w.Last)),
 	}

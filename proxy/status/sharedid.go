@@ -16,7 +16,8 @@ func sharedIDs(s *Snapshot) *Notice {
 
 	advice := report.Remedy()
 	if report.OtherBody > 0 {
-		advice = "If one is the original of a message that you have corrected, only discard its dead letter. " + advice
+		advice = "If you have corrected a message, a resend of its old body looks the same: " +
+			"discard that dead letter, and skip the steps that follow. " + advice
 	}
 	if report.OtherBody > 0 && report.Cure == "" {
 		advice += " If a publisher reuses its IDs after a restore, follow " + output.ManualAddress + "docs/3-run/replays.md instead."
@@ -24,7 +25,7 @@ func sharedIDs(s *Snapshot) *Notice {
 
 	return &Notice{
 		What:      "different messages share an ID",
-		Meanwhile: report.Effect(),
+		Meanwhile: report.Effect() + idProblemEnds,
 		Remedy:    advice,
 		Said: fmt.Sprintf("%d with another body and %d with only another routing key or type since the start, the last at %s",
 			report.OtherBody, report.OtherKind, Clock(report.Last)),

@@ -42,8 +42,8 @@ func (s Setup) forServerError(status int) string {
 	advice := "Read the cause in its log. " + s.forDatabaseOutage()
 
 	if status == http.StatusInternalServerError && s.Retry500 != "" {
-		advice += ". Only if the handler rolls back, and no 500, however late, can follow its commit or running work, set " +
-			s.Retry500 + ", which retries it (never behind Traefik or Linkerd)"
+		advice += ". To retry a 500 instead, set " + s.Retry500 + ", but only if every 500 means that the handler has stopped and " +
+			"saved nothing. That is not so if a time limit can answer 500, or behind Traefik or Linkerd"
 	}
 	return advice
 }

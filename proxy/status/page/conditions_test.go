@@ -363,7 +363,7 @@ func conditionCases() map[string]conditionCase {
 				s.SharedIDs = &sharedid.Report{OtherKind: 7, Last: *ago(time.Hour), Handling: sharedid.Copied, Cure: "type+message-id"}
 			},
 			"shared-id", consumed,
-			[]string{"messages share an ID", "type+message-id", "conflict-sent", "7 with only another routing key or type"},
+			[]string{"messages share an ID", "type+message-id", "conflict-sent", "7 with only another routing key or type", "24 hours"},
 		},
 		"shared ID, long ago": {func(s snapshot) { s.SharedIDs = &sharedid.Report{Last: *ago(25 * time.Hour)} }, "", consumed, nil},
 		"a slow resend": {

@@ -48,7 +48,7 @@ func TestADeadLetterSaysHowToGetFewerOfItsKind(t *testing.T) {
 		says     []string
 		omits    string
 	}{
-		"a 500":          {exception, nil, []string{saved, health, "however late", "set FORWARD_STATUS_FAIL=500,", brake}, "..."},
+		"a 500":          {exception, nil, []string{saved, health, "only if every 500", "set FORWARD_STATUS_FAIL=500,", brake}, "..."},
 		"a late 500":     {world.Reply{Status: 500, Delay: 30 * time.Second}, nil, []string{saved, health}, "time limit"},
 		"a late 503":     {world.Reply{Status: 503, Delay: 30 * time.Second}, nil, []string{"came late", health}, "FORWARD_STATUS"},
 		"another 5xx":    {world.Reply{Status: 520}, nil, []string{saved, health}, "FORWARD_STATUS"},
