@@ -202,7 +202,7 @@ func printFailures(c *invocation, failures []status.RecentFailure, now time.Time
 	for _, failed := range failures {
 		next := "due"
 		if failed.Next == nil {
-			next = "never"
+			next = "-"
 		} else if failed.Next.After(now) {
 			next = output.RelativeTime(*failed.Next, now)
 		}
@@ -221,6 +221,10 @@ func printFailures(c *invocation, failures []status.RecentFailure, now time.Time
 	isOverdue := func(f status.RecentFailure) bool { return f.Next != nil && now.Sub(*f.Next) > failure.OverdueAfter }
 	if slices.ContainsFunc(failures, isOverdue) {
 		c.printf("\nAnother replica may have finished a message that is listed as due. Its details show that.\n")
+	}
+
+	if slices.ContainsFunc(failures, func(f status.RecentFailure) bool { return f.Next == nil }) {
+		c.printf("\nA dead letter in this list may have been marked as done, discarded or retried since.\n")
 	}
 }
 

@@ -27,7 +27,7 @@ func TestInspectSaysWhenNext(t *testing.T) {
 	text := queueText(admin.FailuresAnswer{Messages: []status.RecentFailure{
 		{ID: "a", At: tried, Why: "fail", Next: &past}, {ID: "b", At: tried, Why: "fail", Next: &soon}, {ID: "c", At: tried, Why: "dead letter: rejected"},
 	}}, now)
-	must.Contain(t, text, "  due    fail", "  in 9s  fail", "  never  dead letter")
+	must.Contain(t, text, "  due    fail", "  in 9s  fail", "  -      dead letter", "may have been marked as done")
 }
 
 // TestInspectTellsTwoMessagesWithOneIDApart: the record is that of the first, the dead letter the other one.

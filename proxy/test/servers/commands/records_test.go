@@ -139,7 +139,7 @@ func TestInspectWithoutAnID(t *testing.T) {
 	output = inspect(d, admin, 0)
 	must.Omit(t, output, "secret body", "fine", "lists them")
 	must.Contain(t, output, "Messages cannot be claimed", "Find the program",
-		"3 message(s) did not succeed", "fail (status 500)", "never", "rabbitonce inspect "+d.Queue+" ID")
+		"3 message(s) did not succeed", "fail (status 500)", "A dead letter in this list", "rabbitonce inspect "+d.Queue+" ID")
 	must.Contain(t, inspect(d, admin, 0, "failing"), "last outcome     failed", "tried it", "without success: fail (status 500)")
 	must.Contain(t, inspect(d, fixture.Env{"ADMIN_ADDR": fixture.Shared.ClosedAddr}, 1), "is rabbitonce running")
 }

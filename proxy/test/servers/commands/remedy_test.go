@@ -207,7 +207,7 @@ func TestCheckLeadsToAWorkingSetup(t *testing.T) {
 	_, output := d.Check(settings)
 	must.Omit(t, output, "To allow that too") // the one grant has covered the commands
 	output = inspect(d, settings.With(r.AdminEnv()), 0)
-	id := strings.Fields(fixture.LineWith(output, []string{"two", "never", "rejected (status 422)"}))[0]
+	id := strings.Fields(fixture.LineWith(output, []string{"two", " - ", "rejected (status 422)"}))[0]
 	output = d.RunCommand(settings, "inspect", d.Queue, id).Text() // the record may be deleted by now
 	redrive := fixture.Arguments(t, fixture.Submatch(t, output, `(rabbitonce dead-letters retry \S+ --name \w+)`), "rabbitonce")
 	wantCommand(d, settings, redrive, 0)
