@@ -28,6 +28,8 @@ conflicts (--reason conflict); under FORWARD_ON_UNKNOWN=deadletter, unknown outc
 and under deadletter or lookup, those older than DEDUP_RETENTION or the store's records (--until with at least
 that age, or --id). It also leaves out unknown outcomes that are younger than FORWARD_TIMEOUT (any --until, or --id).
 If it cannot ask the store about a loss, it sends nothing without --since, --id or a name.
+Under FORWARD_ON_UNKNOWN=retry or table, it sends unknown outcomes too, and relies on the service's inbox to skip finished work.
+An inbox does not know work from before it existed: settle dead letters of that time first, by looking in the service.
 With DEADLETTER_MODE=reject, dead letters lack these reasons, so conflicts and unknown outcomes are sent too.
 With ORDERING, it sends nothing if it would leave any out, and exits with 1.`
 

@@ -12,6 +12,7 @@ import (
 	"rabbitonce/proxy/deadletters"
 	"rabbitonce/proxy/deadletters/letter"
 	"rabbitonce/proxy/output"
+	"rabbitonce/proxy/status/failure"
 )
 
 // This file leads from one step to the next, when one query settles many unknown outcomes: list prints the values and the
@@ -19,7 +20,8 @@ import (
 // appear too, through an import, so each step passes a checksum to the next in --expect.
 
 const noMatchWarning = "the list has no value of these dead letters. A query that has failed looks the same, and so do " +
-	"the wrong column, several columns and the file of an earlier query. Retry only if the application really has none of them"
+	"the wrong column, several columns and the file of an earlier query. " +
+	"Retry only if none of their work was done, not even outside the database, such as a charge at a payment provider"
 
 const timeInFileName = "20060102-150405"
 
@@ -109,6 +111,7 @@ func (c *deadLetterCall) stepsAfterList(question *deadletters.Question, scan dea
 			"Include drafts and deleted items.", output.Plural(len(question.Values), "value")),
 		"The query must prove this event's work: an order's row shows that it was created, but not that it was paid.",
 		"Let it select only that same value, and save its result as "+answerFile+".",
+		failure.LookOutsideTheDatabase,
 		"The next step settles those, and prints how to retry the rest: "+c.doneCommand(question, answerFile))
 }
 
@@ -162,6 +165,8 @@ func (c *deadLetterCall) stepAfterDone() (notes []string) {
 	if list.MatchesNone() {
 		expect = list.Checksum // with which the retry asks
 		notes = append(notes, "Warning: "+noMatchWarning+".")
+	} else {
+		notes = append(notes, "Before you retry the rest, look for their work outside the database, such as a charge at a payment provider.")
 	}
 
 	options := append(c.stepOptions(c.selector.Until), "--expect", expect, "--except", c.list.ids)

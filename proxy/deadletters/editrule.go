@@ -54,7 +54,7 @@ func (q *Queue) editRuleForAnyBody(dead republish.DeadLetter, stored recordLooku
 // editRule predicts what Edit would do with a dead letter, given its record.
 func (q *Queue) editRule(dead republish.DeadLetter, stored recordLookup) EditRule {
 	if err := q.checkEditable(dead, stored); err != nil {
-		return EditRule{Refusal: output.ErrText(err)}
+		return EditRule{Refusal: remedy.OfError(err).WithEnvFile(q.cfg.EnvFile).String()}
 	}
 	if needsNewID(dead, stored) {
 		return q.newIDRule(dead, stored, letter.Original(dead))
@@ -143,6 +143,10 @@ const overtakenUnknownRefusal = "an outcome was unknown, and a different body ha
 const unknownOutcomeRefusal = "an outcome was unknown, so the service may have processed the original body. " +
 	"Check in the service, then mark it as done or retry it unchanged"
 
+const publishCorrected = ". If its work is missing and its body is wrong, discard it, and publish the corrected message with a new ID"
+
+const keepID = ". To keep the ID instead, run this before you publish: %s"
+
 const waitingRefusal = "a message with its ID is being processed, and waits for a retry. Try again when that has ended. " +
 	"If that message is in no queue any more, as after another consumer took it, delete its record: %s"
 
@@ -175,7 +179,7 @@ func (q *Queue) checkEditable(dead republish.DeadLetter, stored recordLookup) er
 		return refusef(hashedMarkRefusal)
 
 	case endedUnknown || recordedUnknown && !notFound:
-		return refusef(unknownOutcomeRefusal)
+		return q.refuseUnknownOutcome(dead, stored)
 
 	case stored.hasState(dedup.StateWaiting):
 		return remedy.Refusef(waitingRefusal, remedy.Command("forget", []string{q.Name(), dead.ID}))
@@ -188,5 +192,18 @@ func (q *Queue) checkEditable(dead republish.DeadLetter, stored recordLookup) er
 
 	default:
 		return stored.err // nil if the store could be read
+	}
+}
+
+// refuseUnknownOutcome also says how to replace a message that fails with every retry, unless a replica is still processing
+// its ID and may yet do the work.
+func (q *Queue) refuseUnknownOutcome(dead republish.DeadLetter, stored recordLookup) error {
+	switch {
+	case stored.hasState(dedup.StateWaiting), stored.hasState(dedup.StateProcessing):
+		return refusef(unknownOutcomeRefusal)
+	case stored.hasState(dedup.StateDead):
+		return remedy.Refusef(unknownOutcomeRefusal+publishCorrected+keepID, remedy.Command("forget", []string{q.Name(), dead.ID}))
+	default:
+		return refusef(unknownOutcomeRefusal + publishCorrected)
 	}
 }

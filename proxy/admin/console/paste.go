@@ -10,6 +10,7 @@ import (
 
 	"rabbitonce/proxy/deadletters/letter"
 	"rabbitonce/proxy/output"
+	"rabbitonce/proxy/status/failure"
 )
 
 // maxPastedBytes is lower than the limit of the commands, because the console keeps several lists.
@@ -20,7 +21,8 @@ const queryAdvice = "The query must prove the work of this event: an order's row
 	"Run it only when neither the service nor its database can still be working on the requests, which can outlast a timeout or a crash."
 
 const noMatchRefusal = "the pasted list has none of the values, so all would be retried. A query that has failed, or that shows " +
-	"another column, looks the same. If your application really has none of them, tick the box below"
+	"another column, looks the same. " +
+	"Tick the box below only if none of their work was done, not even outside the database"
 
 // pasteForm is what the operator has submitted as the result of the query.
 type pasteForm struct {
@@ -86,6 +88,7 @@ func (c *comparison) pasteScreen(form pasteForm) screen {
 			h.H2(g.Text("Copy the values into a query")),
 			h.P(g.If(c.event != "", g.Group{g.Text("The event is "), h.B(g.Text(output.Escape(c.event))), g.Text(". ")}), g.Text(queryAdvice)),
 			h.P(h.Class("aside"), g.Text("For example: "), h.Code(g.Text("SELECT number FROM orders WHERE number IN (…)"))),
+			h.P(g.Text(failure.LookOutsideTheDatabase)),
 			h.Div(h.Class("halves"),
 				copyField("sql", "For IN (…)", letter.SQLList(c.values)),
 				copyField("lines", "One per line", strings.Join(c.values, "\n")),
@@ -109,7 +112,7 @@ func copyField(id, label, text string) g.Node {
 func (c *comparison) pasteCard(form pasteForm) g.Node {
 	formats := fmt.Sprintf("One value per line, CSV, or a table as psql or mysql prints it, up to %d MiB. "+
 		"Paste every row: some clients show only the first ones.", maxPastedBytes>>20)
-	foundNone := h.P(h.Label(h.Input(h.Type("checkbox"), h.Name("none"), h.Value("1")), g.Text(" My application has none of them")))
+	foundNone := h.P(h.Label(h.Input(h.Type("checkbox"), h.Name("none"), h.Value("1")), g.Text(" None of their work was done")))
 
 	return h.Form(h.Class("card paste"), h.Method("post"), h.Action(c.url("paste")),
 		ignoreEnter(),

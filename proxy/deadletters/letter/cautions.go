@@ -11,7 +11,8 @@ import (
 )
 
 const unknownOutcomeNote = "the service may have processed them. " +
-	"The next POST has Delivery-Outcome-Unknown: true, unless the record was forgotten"
+	"A retry warns the service of that, by the header Delivery-Outcome-Unknown: true. " +
+	"That header is missing if the message's record was lost, or deleted with the command forget"
 
 const conflictNote = "another message used the ID first. Unless DEDUP_ID_FROM has changed, " +
 	"they are refused again while the first record exists (or dropped, with DEDUP_ON_CONFLICT=duplicate), and processed otherwise. " +
@@ -55,8 +56,7 @@ func (c *Cautions) Notes(queue, envFile string) []string {
 	}
 
 	add("unknown outcome", c.UnknownOutcome, unknownOutcomeNote)
-	add("of these, older than their records", c.RecordsExpired,
-		"the next POST is not flagged")
+	add("of these, older than their records", c.RecordsExpired, "their retries lack that header")
 	add("conflict", c.Conflicts, conflictNote)
 	add("dead-lettered by the broker", c.ByBroker,
 		"if one with an ID comes straight back, this says why: "+

@@ -7,7 +7,13 @@ import (
 // LookInTheService is the first step with a dead letter whose outcome is unknown. A request can outlive its timeout, and
 // a commit even the service's process, so an early look may miss work that is saved later.
 const LookInTheService = "Wait until neither the service nor its database can still be working on the request, " +
-	"which can outlast a timeout or a crash. Then look in the service for the message's work."
+	"which can outlast a timeout or a crash. Then look in the service for the message's work, " +
+	"including any outside its database, such as a charge at a payment provider."
+
+// LookOutsideTheDatabase follows the advice to settle many unknown outcomes by one query. A handler that has charged a card
+// and then failed has left no row.
+const LookOutsideTheDatabase = "The query cannot show work outside the database, such as a charge at a payment provider, " +
+	"so look there too. A retry would repeat such work: finish that message by hand, and add its value to the query's result."
 
 // CheckTheService is the same step, as a clause that "If so" can follow.
 const CheckTheService = "check whether the service processed the message, once neither it nor its database can still be working on it"
