@@ -43,7 +43,7 @@ func (s Setup) forServerError(status int) string {
 
 	if status == http.StatusInternalServerError && s.Retry500 != "" {
 		advice += ". To retry a 500 instead, set " + s.Retry500 + ", but only if every 500 means that the handler has stopped and " +
-			"saved nothing. That is not so if a time limit can answer 500, or behind Traefik or Linkerd"
+			"saved nothing. That is not so if a timeout can cause a 500, or behind Traefik or Linkerd"
 	}
 	return advice
 }
