@@ -16,8 +16,8 @@ func sharedIDs(s *Snapshot) *Notice {
 
 	advice := report.Remedy()
 	if report.OtherBody > 0 {
-		advice = "If you have corrected a message, a resend of its old body looks the same: " +
-			"discard that dead letter, and skip the steps that follow. " + advice
+		advice = "If a dead letter has the old body of a message that you have corrected, discard it. " +
+			"The following steps are only for other dead letters. " + advice
 	}
 	if report.OtherBody > 0 && report.Cure == "" {
 		advice += " If a publisher reuses its IDs after a restore, follow " + output.ManualAddress + "docs/3-run/replays.md instead."
