@@ -68,7 +68,8 @@ func (s *Snapshot) adviseRecovering(found *drops.Finding) remedy.Text {
 	case policy.Unknown:
 		search := "Look for a policy with a dead-letter exchange: " + s.rabbitmqctl("list_policies")
 		if r.ArgumentsUnread {
-			search = "Look for a dead-letter exchange: " + s.rabbitmqctl("list_queues name arguments effective_policy_definition")
+			search = "Look for a dead-letter exchange: " + s.rabbitmqctl("list_queues name arguments policy") +
+				", and " + s.rabbitmqctl("list_policies")
 		}
 
 		return search + ". If the queue has one, run " + redriveDropped(found, "NAME") + " with the name of the queue behind it." +
