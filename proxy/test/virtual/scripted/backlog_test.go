@@ -7,9 +7,8 @@ import (
 	"testing"
 	"time"
 
-	amqp "github.com/rabbitmq/amqp091-go"
-
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -17,17 +16,12 @@ const (
 	otherConsumerFound = "the queue has a consumer that is not a replica"
 	queueNotMoving     = "the queue is not moving"
 	queueFallsBehind   = "the queue is falling behind"
-	managementSetting  = "RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress
 )
-
-func withSingleActiveConsumer(settings ...string) world.Options {
-	return world.Options{Arguments: amqp.Table{"x-single-active-consumer": true}, Environ: settings}
-}
 
 func TestALastingOtherConsumerIsReported(t *testing.T) {
 	for name, options := range map[string]world.Options{
 		"it shares the queue": {Environ: []string{world.SharedStore}},
-		"AMQP hides it":       withSingleActiveConsumer(world.SharedStore, managementSetting),
+		"AMQP hides it":       story.WithSingleActiveConsumer(world.SharedStore, story.WithManagement),
 	} {
 		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {
 			stop := w.StartOtherConsumer(0, world.Hangs)
@@ -130,7 +124,7 @@ func TestInspectShowsTheBacklogAndItsTimeForAllReplicas(t *testing.T) {
 }
 
 func TestAReplicaThatSharesNoWorkCausesNoAlarm(t *testing.T) {
-	world.Run(t, withSingleActiveConsumer(), func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithSingleActiveConsumer(), func(t *testing.T, w *world.World) {
 		w.StartOtherConsumer(1, 40*time.Second)
 		must.Succeed(t, w.Memos().Put(t.Context(), "members", "1 9", time.Hour))
 		w.Start("standby")
@@ -175,14 +169,14 @@ func TestABrakedReplicaKeepsYieldingToAProgramThatWorks(t *testing.T) {
 		w.Publish(world.IDs("order", 100)...)
 
 		time.Sleep(3 * time.Minute)
-		w.WantLogged(1, brakeYields)
+		w.WantLogged(1, story.BrakeYields)
 		w.WantText("the notice", r.Command("inspect", world.Queue).Stdout, "leaves the messages to the queue's other consumers")
 	})
 }
 
 func TestABrakedReplicaHandsOverToAStandbyThatTheBrokerDoesNotCount(t *testing.T) {
 	for name, failure := range map[string]world.Reply{"500": {Status: http.StatusInternalServerError}, "no answer": {Hang: true}} {
-		world.RunCase(t, name, withSingleActiveConsumer(), func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, story.WithSingleActiveConsumer(), func(t *testing.T, w *world.World) {
 			w.Handle(func(r world.Request) world.Reply {
 				if strings.HasPrefix(r.Replica, "broken") {
 					return failure
@@ -202,31 +196,31 @@ func TestABrakedReplicaHandsOverToAStandbyThatTheBrokerDoesNotCount(t *testing.T
 }
 
 func TestABrakedReplicaHandsBackToAStandbyThatWasRepaired(t *testing.T) {
-	world.Run(t, withSingleActiveConsumer(), func(t *testing.T, w *world.World) {
-		breakServiceOf(w, "first")
+	world.Run(t, story.WithSingleActiveConsumer(), func(t *testing.T, w *world.World) {
+		story.BreakServiceOf(w, "first")
 		w.Start("first")
 		time.Sleep(time.Second)
 		w.Start("second")
 		w.Publish(world.IDs("early", 30)...)
 		time.Sleep(6 * time.Minute)
 
-		breakServiceOf(w, "second")
+		story.BreakServiceOf(w, "second")
 		w.Publish(world.IDs("late", 30)...)
 		time.Sleep(time.Minute)
-		w.Want("successes", countSuccesses(w), 60)
+		w.Want("successes", story.CountSuccesses(w), 60)
 		w.WantFinished()
 	})
 }
 
 func TestABrakedReplicaHandsOverAgainAfterItsStandbyWasBrieflyAway(t *testing.T) {
-	world.Run(t, withSingleActiveConsumer(), func(_ *testing.T, w *world.World) {
-		breakServiceOf(w, "broken")
+	world.Run(t, story.WithSingleActiveConsumer(), func(_ *testing.T, w *world.World) {
+		story.BreakServiceOf(w, "broken")
 		w.Start("broken")
 		time.Sleep(time.Second)
 
 		standby := w.Start("standby")
 		w.Publish(world.IDs("early", 10)...)
-		w.Await("the standby to take over", func() bool { return countSuccesses(w) > 0 })
+		w.Await("the standby to take over", func() bool { return story.CountSuccesses(w) > 0 })
 		time.Sleep(2 * time.Second)
 
 		standby.Command("pause", world.Queue)
@@ -236,14 +230,14 @@ func TestABrakedReplicaHandsOverAgainAfterItsStandbyWasBrieflyAway(t *testing.T)
 		standby.Command("resume", world.Queue)
 		w.Publish(world.IDs("late", 10)...)
 		time.Sleep(time.Minute)
-		w.Want("successes", countSuccesses(w), 20)
+		w.Want("successes", story.CountSuccesses(w), 20)
 		w.WantFinished()
 	})
 }
 
 func TestABrakedReplicaComesBackIfItsStandbyWasKilled(t *testing.T) {
-	world.Run(t, withSingleActiveConsumer(), func(t *testing.T, w *world.World) {
-		breakServiceOf(w, "broken")
+	world.Run(t, story.WithSingleActiveConsumer(), func(t *testing.T, w *world.World) {
+		story.BreakServiceOf(w, "broken")
 		w.Start("broken")
 		time.Sleep(time.Second)
 		standby := w.Start("standby")
@@ -257,7 +251,7 @@ func TestABrakedReplicaComesBackIfItsStandbyWasKilled(t *testing.T) {
 			time.Sleep(time.Second)
 			w.Want("consumers", w.Broker.Consumers(world.Queue), 1)
 		}
-		w.WantLogged(1, brakeYields)
+		w.WantLogged(1, story.BrakeYields)
 	})
 }
 
@@ -265,7 +259,7 @@ func TestAnAlarmThatHoldsRetriesIsNamed(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		const notice = "alarm holds the retries"
 
-		breakServiceOf(w, "broken")
+		story.BreakServiceOf(w, "broken")
 		r := w.Start("broken")
 		w.Publish(world.IDs("order", 30)...)
 		w.Broker.SetAlarm(true)
@@ -280,7 +274,7 @@ func TestAnAlarmThatHoldsRetriesIsNamed(t *testing.T) {
 }
 
 func TestCheckMentionsAQueueWithoutBindings(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{managementSetting}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: []string{story.WithManagement}}, func(t *testing.T, w *world.World) {
 		w.WantText("without a binding", w.Command("check").Stdout, "bindings of orders", "none, so only")
 
 		w.Broker.DeclareExchange("shop", "topic")

@@ -2,10 +2,7 @@ package scripted
 
 import (
 	"context"
-	"fmt"
-	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -15,6 +12,7 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/test/kit/fakebroker"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -27,12 +25,12 @@ func TestAClaimThatIsOutOfStepStaysBehind(t *testing.T) {
 		"late":  {400 * time.Millisecond, 0, "12.25s..12.275s"},
 		"stale": {900 * time.Millisecond, 1050 * time.Millisecond, "13.05s..13.15s"},
 	} {
-		world.RunCase(t, name, batchOptions("FORWARD_BATCH=130", "FORWARD_RATE=0.5"), func(_ *testing.T, w *world.World) {
-			handleBatches(w, func(entries []batchEntry) world.Reply {
+		world.RunCase(t, name, story.BatchOptions("FORWARD_BATCH=130", "FORWARD_RATE=0.5"), func(_ *testing.T, w *world.World) {
+			story.HandleBatches(w, func(entries []story.BatchEntry) world.Reply {
 				for _, e := range entries {
 					w.WantDuration("the time until a takeover of "+e.Key, time.Until(w.Record(e.Key).BusyUntil()), "60s..65.25s")
 				}
-				return listed(entries)
+				return story.Listed(entries)
 			})
 			var trips atomic.Int64
 			slowStore := w.Store.By(func(_ context.Context, trip func()) error {
@@ -50,96 +48,96 @@ func TestAClaimThatIsOutOfStepStaysBehind(t *testing.T) {
 			w.Publish("filler")
 			w.Until(10 * time.Second)
 			ids := world.IDs("m", 130)
-			publishTogether(w, ids...)
+			story.PublishTogether(w, ids...)
 			time.Sleep(5 * time.Minute)
-			_, at := sentBatches(w)
+			_, at := story.SentBatches(w)
 			w.WantDuration("the departure", at[0], c.leaves)
 			w.Want("those left behind share requests", len(at) > 1 && len(at) <= 4, true)
 			w.Want("they are counted", r.Metric("rabbitonce_late_claims_total") > 0, true)
-			w.Want("entries", sentEntries(w), slices.Sorted(slices.Values(ids)))
+			w.Want("entries", story.SentEntries(w), slices.Sorted(slices.Values(ids)))
 			w.WantFinished()
 		})
 	}
 }
 
 func TestAnyLostLeaseEndsTheRequest(t *testing.T) {
-	runBatches(t, "another holder's success", batchOptions("DEDUP_LEASE=9s"), func(w *world.World, r *world.Replica) {
+	story.RunBatches(t, "another holder's success", story.BatchOptions("DEDUP_LEASE=9s"), func(w *world.World, r *world.Replica) {
 		answerBatches(w, world.Reply{Hang: true})
-		publishTogether(w, "a", "b", "c")
+		story.PublishTogether(w, "a", "b", "c")
 		w.Until(12 * time.Second)
 		must.Succeed(t, r.Store.Succeed(context.Background(), w.Key("b"), 200, 0, time.Hour))
 		time.Sleep(2 * time.Minute)
 		w.WantDuration("the end of the request", w.Requests()[2].Ended.Sub(w.Began), "14s..15s")
-		w.Want("entries", sentEntries(w), []string{"a", "a#2!", "b", "c", "c#2!"})
+		w.Want("entries", story.SentEntries(w), []string{"a", "a#2!", "b", "c", "c#2!"})
 	})
 }
 
 func TestACrashMakesAWholeBatchUnknown(t *testing.T) {
 	crash := func(w *world.World, r *world.Replica) {
 		answerBatches(w, world.Reply{Hang: true})
-		publishTogether(w, "a", "b", "c")
+		story.PublishTogether(w, "a", "b", "c")
 		w.Until(12 * time.Second)
 		w.Publish("d", "e")
 		r.Kill()
 		w.Start("second")
 		w.Until(time.Minute)
-		listOutcomes(w)
+		story.ListOutcomes(w)
 		w.Until(3 * time.Minute)
 	}
 	for _, version := range []string{"3.10.8", "4.3.6"} {
-		options := batchOptions()
+		options := story.BatchOptions()
 		options.Broker = fakebroker.Options{Version: version}
-		runBatches(t, version, options, func(w *world.World, r *world.Replica) {
-			setPolicy(w, object{"delivery-limit": 3})
+		story.RunBatches(t, version, options, func(w *world.World, r *world.Replica) {
+			story.SetPolicy(w, story.Definition{"delivery-limit": 3})
 			crash(w, r)
-			w.Want("entries", sentEntries(w), []string{"a", "a#2!", "b", "b#2!", "c", "c#2!", "d", "e"})
+			w.Want("entries", story.SentEntries(w), []string{"a", "a#2!", "b", "b#2!", "c", "c#2!", "d", "e"})
 			w.Want("sizes", batchSizes(w), []int{3, 1, 1, 1, 1, 1})
-			_, at := sentBatches(w)
+			_, at := story.SentBatches(w)
 			w.WantDuration("the first repeat", at[3], "72s..78s")
 			w.WantFinished()
 		})
 	}
-	runBatches(t, "table", batchOptions("FORWARD_ON_UNKNOWN=table", world.TableURL), func(w *world.World, r *world.Replica) {
+	story.RunBatches(t, "table", story.BatchOptions("FORWARD_ON_UNKNOWN=table", world.TableURL), func(w *world.World, r *world.Replica) {
 		w.Table.Commit("a", "b")
 		crash(w, r)
-		wantBatches(w, "a b c", "d", "e", "c#2!")
+		story.WantBatches(w, "a b c", "d", "e", "c#2!")
 		w.WantFinished()
 	})
-	runBatches(t, "lookup", batchOptions("FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL="+world.LookupURL), func(w *world.World, r *world.Replica) {
+	story.RunBatches(t, "lookup", story.BatchOptions("FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL="+world.LookupURL), func(w *world.World, r *world.Replica) {
 		w.ScriptLookup("a", world.Reply{})
 		crash(w, r)
-		wantBatches(w, "a b c", "d", "e", "b#2", "c#2")
+		story.WantBatches(w, "a b c", "d", "e", "b#2", "c#2")
 		w.WantFinished()
 	})
 }
 
 func TestAShutdownFinishesItsBatch(t *testing.T) {
-	runBatches(t, "SIGTERM", batchOptions(), func(w *world.World, r *world.Replica) {
-		handleBatches(w, func(entries []batchEntry) world.Reply {
-			return world.Reply{Body: listed(entries).Body, Delay: 5 * time.Second}
+	story.RunBatches(t, "SIGTERM", story.BatchOptions(), func(w *world.World, r *world.Replica) {
+		story.HandleBatches(w, func(entries []story.BatchEntry) world.Reply {
+			return world.Reply{Body: story.Listed(entries).Body, Delay: 5 * time.Second}
 		})
-		publishTogether(w, "a", "b")
+		story.PublishTogether(w, "a", "b")
 		w.Until(12 * time.Second)
 		w.Publish("c", "d")
 		w.WantDuration("the exit", r.Stop(), "16s..17s")
 		w.WantQueue(world.Queue, 2, 0)
 		w.Start("second")
 		time.Sleep(time.Minute)
-		wantBatches(w, "a b", "c", "d")
+		story.WantBatches(w, "a b", "c", "d")
 		w.WantFinished()
 	})
-	runBatches(t, "a pause while it claims", batchOptions(), func(w *world.World, r *world.Replica) {
-		publishTogether(w, "a", "b")
+	story.RunBatches(t, "a pause while it claims", story.BatchOptions(), func(w *world.World, r *world.Replica) {
+		story.PublishTogether(w, "a", "b")
 		w.SetStore(world.StoreHangs)
 		w.Until(11500 * time.Millisecond)
 		r.SetPaused(true)
 		w.SetStore(world.StoreUp)
 		time.Sleep(time.Minute)
-		wantBatches(w)
+		story.WantBatches(w)
 		w.WantRecord("a", 0)
 		r.SetPaused(false)
 		time.Sleep(time.Minute)
-		w.Want("entries", sentEntries(w), []string{"a", "b"})
+		w.Want("entries", story.SentEntries(w), []string{"a", "b"})
 		w.WantFinished()
 	})
 }
@@ -149,14 +147,14 @@ func TestBatchesWaitForTheStoreAndTheService(t *testing.T) {
 		"store":   (*world.World).SetStoreDown,
 		"service": func(w *world.World, down bool) { w.SetDown(world.ServiceAddress, down) },
 	} {
-		runBatches(t, name, batchOptions("FORWARD_RATE=0.5"), func(w *world.World, _ *world.Replica) {
-			publishTogether(w, "a", "b", "c")
+		story.RunBatches(t, name, story.BatchOptions("FORWARD_RATE=0.5"), func(w *world.World, _ *world.Replica) {
+			story.PublishTogether(w, "a", "b", "c")
 			w.Until(11500 * time.Millisecond)
 			setDown(w, true)
 			time.Sleep(time.Minute)
 			setDown(w, false)
 			time.Sleep(time.Minute)
-			w.Want("entries", sentEntries(w), []string{"a", "b", "c"})
+			w.Want("entries", story.SentEntries(w), []string{"a", "b", "c"})
 			w.WantFinished()
 		})
 	}
@@ -164,20 +162,20 @@ func TestBatchesWaitForTheStoreAndTheService(t *testing.T) {
 
 // The third replica has no FORWARD_BATCH, as during a roll-out.
 func TestReplicasWithAndWithoutBatchesShareAQueue(t *testing.T) {
-	world.Run(t, batchOptions("FORWARD_CONCURRENCY=2"), func(_ *testing.T, w *world.World) {
+	world.Run(t, story.BatchOptions("FORWARD_CONCURRENCY=2"), func(_ *testing.T, w *world.World) {
 		var mu sync.Mutex
 		var worked []string
 		w.Handle(func(r world.Request) world.Reply {
-			entries := []batchEntry{{Key: r.ID}}
+			entries := []story.BatchEntry{{Key: r.ID}}
 			if r.ID == "" {
-				entries = entriesOf(r)
+				entries = story.EntriesOf(r)
 			}
 			mu.Lock()
 			defer mu.Unlock()
 			for _, e := range entries {
 				worked = append(worked, e.String())
 			}
-			return world.Reply{Body: listed(entries).Body, Delay: 100 * time.Millisecond}
+			return world.Reply{Body: story.Listed(entries).Body, Delay: 100 * time.Millisecond}
 		})
 		replicas := []*world.Replica{w.Start("first"), w.Start("second"), w.Start("third", "FORWARD_BATCH=0")}
 		time.Sleep(time.Second)
@@ -195,33 +193,4 @@ func TestReplicasWithAndWithoutBatchesShareAQueue(t *testing.T) {
 		}
 		w.WantFinished()
 	})
-}
-
-func TestBatchesBehindAProxy(t *testing.T) {
-	for name, kind := range map[string]frontKind{"nginx": likeNginx, "Apache": likeApache, "HAProxy": likeHAProxy} {
-		runBehind(t, name, kind, batchOptions("FORWARD_RATE=0.5"), func(w *world.World, f *front) {
-			listOutcomes(w)
-			r := w.Start("first")
-			w.Publish("filler")
-			w.Until(10 * time.Second)
-			publishTogether(w, world.IDs("m", 20)...)
-			w.Until(11500 * time.Millisecond)
-			f.setDown(true)
-			w.Until(30 * time.Second)
-			r.WantMetric(serviceUp, 0)
-			r.WantMetric(`rabbitonce_batch_messages_total{outcome="unknown"}`, 10)
-			w.Until(10 * time.Minute)
-			w.Want("the POSTs of the outage: one batch, and a trial after 1, 2, 4 and 8 minutes", len(f.times(http.MethodPost))-2, 5)
-			b := r.Status().Queues[0].Batches
-			w.Want("trials are single messages", b.Messages-b.Requests, uint64(9))
-			r.WantMetric(`rabbitonce_queue_paused{why="brake"}`, 0)
-			f.setDown(false)
-			time.Sleep(10 * time.Minute)
-			r.WantMetric(`rabbitonce_deliveries_total{outcome="done"}`, 22)
-			entries := sentEntries(w)
-			w.Want("messages that reached the service", len(entries), 20)
-			w.Want("the batch that met the outage is flagged", strings.Count(fmt.Sprint(entries), "!") >= 10, true)
-			w.WantFinished()
-		})
-	}
 }

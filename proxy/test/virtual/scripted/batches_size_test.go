@@ -7,32 +7,33 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
 func TestABatchThatIsTooSlowIsNotFormedAgain(t *testing.T) {
-	runBatches(t, "8 s a message", batchOptions(), func(w *world.World, r *world.Replica) {
-		handleBatches(w, func(entries []batchEntry) world.Reply {
-			return world.Reply{Body: listed(entries).Body, Delay: time.Duration(len(entries)) * 8 * time.Second}
+	story.RunBatches(t, "8 s a message", story.BatchOptions(), func(w *world.World, r *world.Replica) {
+		story.HandleBatches(w, func(entries []story.BatchEntry) world.Reply {
+			return world.Reply{Body: story.Listed(entries).Body, Delay: time.Duration(len(entries)) * 8 * time.Second}
 		})
-		publishTogether(w, world.IDs("m", 80)...)
+		story.PublishTogether(w, world.IDs("m", 80)...)
 		time.Sleep(time.Hour)
-		w.Want("flagged repeats: those of one batch", strings.Count(fmt.Sprint(sentEntries(w)), "!"), 10)
+		w.Want("flagged repeats: those of one batch", strings.Count(fmt.Sprint(story.SentEntries(w)), "!"), 10)
 		w.Want("the largest batch after it", slices.Max(batchSizes(w)[1:]), 5)
-		w.WantText("the page", statusPageOf(r), "lowered to 5 after failures")
+		w.WantText("the page", story.StatusPageOf(r), "lowered to 5 after failures")
 		w.WantFinished()
 	})
 }
 
 func TestBatchesGrowBackByOne(t *testing.T) {
-	runBatches(t, "after a 500", batchOptions("PREFETCH=100"), func(w *world.World, r *world.Replica) {
-		handleBatches(w, func(entries []batchEntry) world.Reply {
+	story.RunBatches(t, "after a 500", story.BatchOptions("PREFETCH=100"), func(w *world.World, r *world.Replica) {
+		story.HandleBatches(w, func(entries []story.BatchEntry) world.Reply {
 			if entries[0].String() == "m-0" {
 				return world.Reply{Status: 500}
 			}
-			return world.Reply{Body: listed(entries).Body, Delay: time.Second}
+			return world.Reply{Body: story.Listed(entries).Body, Delay: time.Second}
 		})
-		publishTogether(w, world.IDs("m", 66)...)
+		story.PublishTogether(w, world.IDs("m", 66)...)
 		time.Sleep(30 * time.Second)
 		w.Want("sizes", batchSizes(w), []int{10, 1, 5, 6, 7, 8, 9, 10, 10})
 		w.Want("lowered to", r.Status().Queues[0].Batches.LoweredTo, 0)
@@ -41,15 +42,15 @@ func TestBatchesGrowBackByOne(t *testing.T) {
 
 // The brake counts requests, so a success in each batch would hide the release from it.
 func TestAReleaseThatRejectsMostMessagesReachesTheBrake(t *testing.T) {
-	runBatches(t, "all but one", batchOptions("PREFETCH=100", "FORWARD_BRAKE_AFTER=4"), func(w *world.World, r *world.Replica) {
-		handleBatches(w, func(entries []batchEntry) world.Reply {
-			body := strings.ReplaceAll(listed(entries).Body, "done", "reject")
+	story.RunBatches(t, "all but one", story.BatchOptions("PREFETCH=100", "FORWARD_BRAKE_AFTER=4"), func(w *world.World, r *world.Replica) {
+		story.HandleBatches(w, func(entries []story.BatchEntry) world.Reply {
+			body := strings.ReplaceAll(story.Listed(entries).Body, "done", "reject")
 			if len(entries) > 2 {
 				body = strings.Replace(body, "reject", "done", 1)
 			}
 			return world.Reply{Body: body, Delay: 100 * time.Millisecond}
 		})
-		publishTogether(w, world.IDs("m", 60)...)
+		story.PublishTogether(w, world.IDs("m", 60)...)
 		time.Sleep(3 * time.Second)
 		w.Want("sizes", batchSizes(w)[:4], []int{10, 5, 2, 1})
 		r.WantMetric(`rabbitonce_queue_paused{why="brake"}`, 1)
@@ -57,32 +58,32 @@ func TestAReleaseThatRejectsMostMessagesReachesTheBrake(t *testing.T) {
 }
 
 func TestAMessageThatWasDeferredTwiceTravelsAlone(t *testing.T) {
-	runBatches(t, "it defers its whole batch", batchOptions(), func(w *world.World, _ *world.Replica) {
-		handleBatches(w, func(entries []batchEntry) world.Reply {
+	story.RunBatches(t, "it defers its whole batch", story.BatchOptions(), func(w *world.World, _ *world.Replica) {
+		story.HandleBatches(w, func(entries []story.BatchEntry) world.Reply {
 			if strings.Contains(fmt.Sprint(entries), "locked") {
 				reply := withAction(503, "defer")
 				reply.Header.Set("Retry-After", "2")
 				return reply
 			}
-			reply := listed(entries)
+			reply := story.Listed(entries)
 			if entries[0].Key == "slow" {
 				reply.Delay = 4 * time.Second
 			}
 			return reply
 		})
 		w.Publish("locked")
-		w.Await("its second attempt", func() bool { return len(sentEntries(w)) == 2 })
+		w.Await("its second attempt", func() bool { return len(story.SentEntries(w)) == 2 })
 		w.Publish("slow")
 		time.Sleep(500 * time.Millisecond)
 		w.Publish("a", "b")
 		time.Sleep(4 * time.Second)
-		wantBatches(w, "locked", "locked#2", "slow", "a b", "locked#3")
+		story.WantBatches(w, "locked", "locked#2", "slow", "a b", "locked#3")
 	})
 }
 
 func TestKeysAndPropertiesCountTowardsTheSizeOfABatch(t *testing.T) {
-	runBatches(t, "long ones", batchOptions("FORWARD_BATCH=1000"), func(w *world.World, _ *world.Replica) {
-		occupySlot(w)
+	story.RunBatches(t, "long ones", story.BatchOptions("FORWARD_BATCH=1000"), func(w *world.World, _ *world.Replica) {
+		story.OccupySlot(w)
 		long := strings.Repeat("x", 240)
 		for _, id := range world.IDs(long, 700) {
 			m := world.Message(id)
@@ -96,11 +97,11 @@ func TestKeysAndPropertiesCountTowardsTheSizeOfABatch(t *testing.T) {
 }
 
 func TestFailTextIsNotLookedForInAList(t *testing.T) {
-	runBatches(t, "an entry quotes it", batchOptions("FORWARD_FAIL_TEXT=Exception"), func(w *world.World, _ *world.Replica) {
+	story.RunBatches(t, "an entry quotes it", story.BatchOptions("FORWARD_FAIL_TEXT=Exception"), func(w *world.World, _ *world.Replica) {
 		answerBatches(w, world.Reply{Body: `[{"key":"a","outcome":"done"},{"key":"b","outcome":"fail","error":"Exception"}]`})
-		publishTogether(w, "a", "b")
+		story.PublishTogether(w, "a", "b")
 		time.Sleep(2 * time.Minute)
-		wantBatches(w, "a b", "b#2")
+		story.WantBatches(w, "a b", "b#2")
 		w.WantFinished()
 	})
 }

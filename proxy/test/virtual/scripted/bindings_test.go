@@ -8,6 +8,7 @@ import (
 	"rabbitonce/proxy/status"
 	"rabbitonce/proxy/test/kit/fakebroker"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -108,7 +109,7 @@ func TestABindingThatTimesOutKeepsTheConsumerConnected(t *testing.T) {
 		time.Sleep(time.Minute)
 		wantConsumersUndisturbed(w)
 		r.WantState(status.StateWaiting, "bind to billing/paid", "due to timeout", "a majority of its nodes")
-		w.WantText("the page", statusPageOf(r), "a cluster without a majority")
+		w.WantText("the page", story.StatusPageOf(r), "a cluster without a majority")
 
 		w.Broker.TimeOutBindings(false)
 		time.Sleep(1100 * time.Millisecond)
@@ -208,7 +209,7 @@ func TestAnEvidentlyWrongBindingIsShown(t *testing.T) {
 
 			r.WantState(status.StateConsuming)
 			w.Want("logged", len(w.Logged(wrong)) > 0, c.isWrong)
-			w.Want("on the page", strings.Contains(clusterNotices(r), wrong), c.isWrong)
+			w.Want("on the page", strings.Contains(story.NoticesText(r), wrong), c.isWrong)
 
 			r.Stop()
 			report := w.Command("check").Stdout
@@ -229,7 +230,7 @@ func TestResumingDeclaresAndBindsADeletedQueue(t *testing.T) {
 
 		w.Broker.Delete(world.Queue)
 		time.Sleep(10 * time.Minute)
-		must.Contain(t, statusPageOf(r), "resuming declares it")
+		must.Contain(t, story.StatusPageOf(r), "resuming declares it")
 
 		w.Command("resume", world.Queue, "--all-replicas")
 		time.Sleep(10 * time.Second)
@@ -244,6 +245,6 @@ func TestAWrongBindingIsShownAlthoughTheManagementAPIIsDown(t *testing.T) {
 		r := w.Start("first")
 		time.Sleep(10 * time.Second)
 
-		w.WantText("the page", clusterNotices(r), "seems to match no message")
+		w.WantText("the page", story.NoticesText(r), "seems to match no message")
 	})
 }

@@ -8,6 +8,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -15,7 +16,7 @@ func TestTheBrakePassesNothingOverThatAFullQueueWouldKeepOut(t *testing.T) {
 	for name, options := range map[string]world.Options{
 		"length": {Arguments: amqp.Table{"x-overflow": "reject-publish", "x-max-length": int64(100)}},
 		"bytes":  {Arguments: amqp.Table{"x-overflow": "reject-publish", "x-max-length-bytes": int64(2000)}},
-		"policy": {Environ: []string{managementSetting}, Broker: fakebroker.Options{Version: "4.3.0"}},
+		"policy": {Environ: []string{story.WithManagement}, Broker: fakebroker.Options{Version: "4.3.0"}},
 	} {
 		world.RunCase(t, name, options, func(_ *testing.T, w *world.World) {
 			if name == "policy" {
@@ -44,7 +45,7 @@ func TestTheBrakePassesNothingOverThatAFullQueueWouldKeepOut(t *testing.T) {
 			w.Handle(world.Always(world.Reply{Delay: time.Second}))
 			importUntil(3 * time.Minute)
 
-			r.WantMetric(movedToWaitQueues, 0)
+			r.WantMetric(story.MovedToWaitQueues, 0)
 			sent := w.Requests(beforeRepair...)
 			w.Want("messages from before the repair that were sent", len(sent), len(beforeRepair))
 		})

@@ -7,12 +7,11 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
 // In these cases no message is in danger, so the brake must hold.
-
-var quickRejection = world.Reply{Status: http.StatusUnprocessableEntity, Delay: 5 * time.Millisecond}
 
 func wantBrakeHeld(w *world.World, mostDeadLetters int) {
 	w.Want("dropped messages", len(w.Broker.Drops()), 0)
@@ -24,7 +23,7 @@ func wantBrakeHeld(w *world.World, mostDeadLetters int) {
 func breakOneReplica(w *world.World, name string, othersTake time.Duration) {
 	w.Handle(func(r world.Request) world.Reply {
 		if r.Replica == name {
-			return quickRejection
+			return story.QuickRejection
 		}
 		return world.Reply{Delay: othersTake}
 	})

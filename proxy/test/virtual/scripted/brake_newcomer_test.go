@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -12,7 +13,7 @@ import (
 func TestAReplicaThatJoinsABrakedOneDoesNotDelayItsLettingGo(t *testing.T) {
 	const ttl = 2 * time.Minute
 
-	world.Run(t, world.Options{Arguments: expiringAfter(ttl)}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{Arguments: story.ExpiringAfter(ttl)}, func(_ *testing.T, w *world.World) {
 		w.Start("first")
 		time.Sleep(10 * time.Second)
 		w.Publish("good")

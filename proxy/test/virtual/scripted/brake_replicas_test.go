@@ -2,51 +2,27 @@ package scripted
 
 import (
 	"net/http"
-	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
-const brakeYields = "the brake is on: leaving the messages to the queue's other consumers"
-
-// breakServiceOf answers 500 to the replicas whose names begin with prefix, until repair is called.
-func breakServiceOf(w *world.World, prefix string) (repair func()) {
-	var repaired atomic.Bool
-	w.Handle(func(r world.Request) world.Reply {
-		if strings.HasPrefix(r.Replica, prefix) && !repaired.Load() {
-			return world.Reply{Status: http.StatusInternalServerError}
-		}
-		return world.Reply{Status: http.StatusOK, Delay: 50 * time.Millisecond}
-	})
-	return func() { repaired.Store(true) }
-}
-
-func countSuccesses(w *world.World) (successes int) {
-	for _, request := range w.Requests() {
-		if request.Status == http.StatusOK {
-			successes++
-		}
-	}
-	return successes
-}
-
 func TestABrakedReplicaLeavesItsMessagesToAHealthyOne(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		repair := breakServiceOf(w, "broken")
+		repair := story.BreakServiceOf(w, "broken")
 		broken := w.Start("broken")
 		healthy := w.Start("healthy")
 		time.Sleep(time.Second)
 
 		w.Publish(world.IDs("burst", 200)...)
 		time.Sleep(10 * time.Second)
-		w.Want("successes", countSuccesses(w), 200)
-		broken.WantMetric(brakeMetric, 1)
+		w.Want("successes", story.CountSuccesses(w), 200)
+		broken.WantMetric(story.BrakeMetric, 1)
 
 		for _, id := range world.IDs("later", 400) {
 			w.Publish(id)
@@ -56,23 +32,23 @@ func TestABrakedReplicaLeavesItsMessagesToAHealthyOne(t *testing.T) {
 			}
 		}
 		time.Sleep(time.Minute)
-		w.Want("successes", countSuccesses(w), 600)
-		w.WantLogged(1, brakeYields)
+		w.Want("successes", story.CountSuccesses(w), 600)
+		w.WantLogged(1, story.BrakeYields)
 		w.WantLogged(0, "waiting")
 
 		repair()
 		healthy.Stop()
-		broken.WantAdmin(resumeRequest, http.StatusOK)
+		broken.WantAdmin(story.ResumeRequest, http.StatusOK)
 		w.Publish(world.IDs("repaired", 400)...)
 		time.Sleep(10 * time.Second) // one at a time would take 20 s
-		w.Want("successes", countSuccesses(w), 1000)
+		w.Want("successes", story.CountSuccesses(w), 1000)
 		w.WantFinished()
 	})
 }
 
 func TestABrakedReplicaYieldsBeforeTheNextMessageArrives(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		breakServiceOf(w, "broken")
+		story.BreakServiceOf(w, "broken")
 		broken := w.Start("broken", "FORWARD_BRAKE_AFTER=3")
 		w.Publish("first")
 		w.AwaitRequest("first", 1)
@@ -80,7 +56,7 @@ func TestABrakedReplicaYieldsBeforeTheNextMessageArrives(t *testing.T) {
 
 		w.AwaitRequest("first", 3) // turns the brake on; the next retry waits in the broker
 		time.Sleep(6 * time.Second)
-		broken.WantMetric(brakeMetric, 1)
+		broken.WantMetric(story.BrakeMetric, 1)
 		w.Want("consumers", w.Broker.Consumers(world.Queue), 1)
 	})
 }
@@ -95,9 +71,9 @@ func TestAnIdleBrakedReplicaDoesNotYieldToAnotherProgram(t *testing.T) {
 
 		w.AwaitRequest("poison", 3)
 		time.Sleep(10 * time.Second)
-		r.WantMetric(brakeMetric, 1)
+		r.WantMetric(story.BrakeMetric, 1)
 		w.Want("consumers", w.Broker.Consumers(world.Queue), 2)
-		w.WantLogged(0, brakeYields)
+		w.WantLogged(0, story.BrakeYields)
 	})
 }
 
@@ -109,7 +85,7 @@ func TestBrakedReplicasDoNotUseUpTheDeliveryLimit(t *testing.T) {
 			Environ:   []string{"RETRY_MAX_ATTEMPTS=100"},
 		}
 		world.RunCase(t, version, options, func(t *testing.T, w *world.World) {
-			repair := breakServiceOf(w, "broken")
+			repair := story.BreakServiceOf(w, "broken")
 			for _, name := range world.IDs("broken", 3) {
 				w.Start(name)
 			}
@@ -123,10 +99,10 @@ func TestBrakedReplicasDoNotUseUpTheDeliveryLimit(t *testing.T) {
 			repair()
 			w.Await("all successes", func() bool {
 				time.Sleep(time.Second) // the wait takes minutes, and each count copies all requests
-				return countSuccesses(w) >= 10
+				return story.CountSuccesses(w) >= 10
 			})
 			time.Sleep(time.Second)
-			w.Want("successes", countSuccesses(w), 10)
+			w.Want("successes", story.CountSuccesses(w), 10)
 			w.WantFinished()
 		})
 	}
@@ -134,7 +110,7 @@ func TestBrakedReplicasDoNotUseUpTheDeliveryLimit(t *testing.T) {
 
 func TestABrakedReplicaKeepsItsMessagesWhenItIsAlone(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		breakServiceOf(w, "broken")
+		story.BreakServiceOf(w, "broken")
 		w.Start("broken")
 		w.Publish(world.IDs("order", 100)...)
 
@@ -142,7 +118,7 @@ func TestABrakedReplicaKeepsItsMessagesWhenItIsAlone(t *testing.T) {
 			time.Sleep(time.Second)
 			w.Want("consumers", w.Broker.Consumers(world.Queue), 1)
 		}
-		w.WantLogged(0, brakeYields)
+		w.WantLogged(0, story.BrakeYields)
 	})
 }
 
@@ -153,7 +129,7 @@ func TestABrakedReplicaKeepsMessagesThatAReturnCouldHarm(t *testing.T) {
 		"observe":    {Environ: []string{"DEDUP_MODE=observe"}},
 	} {
 		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {
-			breakServiceOf(w, "broken")
+			story.BreakServiceOf(w, "broken")
 			broken := w.Start("broken")
 			w.Start("healthy")
 			time.Sleep(time.Second)
@@ -161,8 +137,8 @@ func TestABrakedReplicaKeepsMessagesThatAReturnCouldHarm(t *testing.T) {
 			w.Publish(world.IDs("order", 200)...)
 			time.Sleep(time.Minute)
 
-			broken.WantMetric(brakeMetric, 1)
-			w.WantLogged(0, brakeYields)
+			broken.WantMetric(story.BrakeMetric, 1)
+			w.WantLogged(0, story.BrakeYields)
 		})
 	}
 }

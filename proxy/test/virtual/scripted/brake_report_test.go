@@ -7,14 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
-const brakeOnForRetries = "the brake is on for retries"
-
 func wantBrakeEnded(w *world.World) {
-	time.Sleep(noticeDebounce)
-	w.WantLogged(1, noticeEnded, "notice=brake")
+	time.Sleep(story.NoticeDebounce)
+	w.WantLogged(1, story.NoticeEnded, "notice=brake")
 }
 
 func TestOneBadMessageAtAStartLeavesTheBrakeOff(t *testing.T) {
@@ -24,7 +23,7 @@ func TestOneBadMessageAtAStartLeavesTheBrakeOff(t *testing.T) {
 		w.Publish("a")
 		w.Until(13 * time.Minute)
 
-		w.WantLogged(0, brakeOnForRetries)
+		w.WantLogged(0, story.BrakeOnForRetries)
 		w.WantDeadLetters("a attempts-exhausted")
 	})
 }
@@ -38,19 +37,19 @@ func TestTheBrakeIsReportedOnlyWhileItHoldsSomething(t *testing.T) {
 
 			for dead := 0; dead < 3 && w.Elapsed() < time.Hour; dead, _ = w.Broker.Count(world.DeadLetterQueue) {
 				time.Sleep(10 * time.Second)
-				r.WantMetric(brakeMetric, 1)
+				r.WantMetric(story.BrakeMetric, 1)
 			}
 
 			time.Sleep(2 * time.Minute)
 			r.WantState("consuming")
-			r.WantMetric(brakeMetric, 0)
+			r.WantMetric(story.BrakeMetric, 0)
 			r.WantMetric(`rabbitonce_brake_holds{what="retries"}`, 0)
 			r.WantMetric(`rabbitonce_brake_holds{what="all"}`, 0)
 
 			// Nothing has shown a repair, so the next failure is enough.
 			w.Publish("d")
 			time.Sleep(10 * time.Second)
-			r.WantMetric(brakeMetric, 1)
+			r.WantMetric(story.BrakeMetric, 1)
 		})
 	}
 }
@@ -68,14 +67,14 @@ func TestABrakeThatFlapsIsLoggedOnce(t *testing.T) {
 		w.Start("first", "FORWARD_BRAKE_AFTER=5", "RETRY_BACKOFF=1h")
 		for i := 0; w.Elapsed() < outage+2*time.Minute; i++ {
 			if i == int(outage.Seconds())-1 {
-				w.WantLogged(0, noticeEnded, "notice=brake")
+				w.WantLogged(0, story.NoticeEnded, "notice=brake")
 			}
 			w.Publish(fmt.Sprint("order-", i))
 			time.Sleep(time.Second)
 		}
 
-		w.WantLogged(1, brakeOnForRetries)
+		w.WantLogged(1, story.BrakeOnForRetries)
 		w.WantLogged(1, "most requests fail", "level=WARN")
-		w.WantLogged(1, noticeEnded, "notice=brake")
+		w.WantLogged(1, story.NoticeEnded, "notice=brake")
 	})
 }

@@ -11,12 +11,8 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/output"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
-)
-
-const (
-	brakeOn     = "the brake is on: too many messages failed in a row"
-	brakeMetric = `rabbitonce_queue_paused{why="brake"}`
 )
 
 // wrongSetting lets no message of a backlog through.
@@ -48,9 +44,9 @@ func (c wrongSetting) test(t *testing.T, w *world.World) {
 		t.Fatalf("brake: %+v", b)
 	}
 	r.WantState("waiting", c.last, c.hint)
-	r.WantMetric(brakeMetric, 1)
-	w.WantLogged(1, brakeOn, "level=WARN")
-	w.WantText("the line", fmt.Sprint(w.Logged(brakeOn)), "the last: "+c.last, output.Sentence(b.Hint))
+	r.WantMetric(story.BrakeMetric, 1)
+	w.WantLogged(1, story.BrakeOn, "level=WARN")
+	w.WantText("the line", fmt.Sprint(w.Logged(story.BrakeOn)), "the last: "+c.last, output.Sentence(b.Hint))
 
 	failures, previous := b.InARow, b.Since
 	for _, pause := range []string{"12s..18s", "24s..36s", "48s..72s", "96s..144s"} {
@@ -72,7 +68,7 @@ func (c wrongSetting) test(t *testing.T, w *world.World) {
 		wantBrakeEnded(w)
 	}
 	r.WantState("consuming")
-	r.WantMetric(brakeMetric, 0)
+	r.WantMetric(story.BrakeMetric, 0)
 	w.WantSettled()
 	var ended []string
 	for _, m := range w.Broker.Messages(world.DeadLetterQueue) {
@@ -101,7 +97,7 @@ func TestOneIDForAllMakesConflictsAtFullSpeedAndTheBrakeNamesTheSetting(t *testi
 
 		w.WantQueue(world.DeadLetterQueue, 99, 0)
 		r.WantState("waiting", "conflict", "DEDUP_ID_FROM")
-		r.WantMetric(brakeMetric, 1)
+		r.WantMetric(story.BrakeMetric, 1)
 	})
 }
 
@@ -110,19 +106,12 @@ func TestTheBrakeAdvisesNoOtherProtocolForAPortThatHasSpokenHTTP(t *testing.T) {
 		w.Handle(world.Always(world.Reply{Drop: true}))
 		w.Script("answered", world.Reply{Status: http.StatusUnprocessableEntity})
 		r := w.Start("first")
-		deliver(w, world.Message("answered"))
+		story.Deliver(w, world.Message("answered"))
 
 		w.Publish(world.IDs("order", 10)...)
 		time.Sleep(10 * time.Second)
 		w.WantText("the hint", r.Status().Queues[0].Brake.Hint, "check the service's log for a crash")
 	})
-}
-
-// redeploy drains a replica, so that its brake holds rejections again.
-func redeploy(w *world.World, r *world.Replica) {
-	w.Want("the exit code of drain", r.Command("drain").Code, 0)
-	w.Want("the exit code of its end", r.Command("drain", "--undo").Code, 0)
-	time.Sleep(time.Second)
 }
 
 // startBraked returns a replica whose brake has been on for a second, and whose service is repaired. The message "d" waits.
@@ -133,7 +122,7 @@ func startBraked(w *world.World) *world.Replica {
 	time.Sleep(time.Second / 2)
 	w.Publish("d")
 	time.Sleep(time.Second / 2)
-	r.WantMetric(brakeMetric, 1)
+	r.WantMetric(story.BrakeMetric, 1)
 	w.Handle(nil)
 	return r
 }
@@ -147,24 +136,24 @@ func TestTheBrakeSaysThatItHoldsOnlyRetries(t *testing.T) {
 
 		w.Want("held", r.Status().Queues[0].Brake.Holds, "retries")
 		r.WantState("waiting", "fail (status 404)", "FORWARD_URL")
-		r.WantMetric(brakeMetric, 1)
+		r.WantMetric(story.BrakeMetric, 1)
 		r.WantMetric(`rabbitonce_brake_holds{what="retries"}`, 1)
 		r.WantMetric(`rabbitonce_brake_holds{what="all"}`, 0)
-		w.WantLogged(1, brakeOnForRetries, "level=WARN")
-		w.WantLogged(0, brakeOn)
+		w.WantLogged(1, story.BrakeOnForRetries, "level=WARN")
+		w.WantLogged(0, story.BrakeOn)
 		w.Want("requests", len(w.Requests()), 2*30)
 	})
 }
 
 func TestAResumeReachesAHeldRetryAtOnce(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		repair := breakServiceOf(w, "first")
+		repair := story.BreakServiceOf(w, "first")
 		r := w.Start("first")
 		w.Publish(world.IDs("order", 10)...)
 		time.Sleep(170 * time.Second) // between two turns
 
 		repair()
-		r.WantAdmin(resumeRequest, http.StatusOK)
+		r.WantAdmin(story.ResumeRequest, http.StatusOK)
 		time.Sleep(time.Second)
 		wantBrakeEnded(w)
 
@@ -175,14 +164,14 @@ func TestAResumeReachesAHeldRetryAtOnce(t *testing.T) {
 
 func TestAReleaseLetsHeldRetriesBecomeDeadLetters(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		breakServiceOf(w, "first")
+		story.BreakServiceOf(w, "first")
 		r := w.Start("first")
 		w.Publish(world.IDs("bad", 10)...)
 		time.Sleep(time.Minute)
 
-		r.WantAdmin(resumeRequest+"?release_brake=true", http.StatusOK)
+		r.WantAdmin(story.ResumeRequest+"?release_brake=true", http.StatusOK)
 		time.Sleep(14 * time.Minute)
-		r.WantMetric(brakeMetric, 0)
+		r.WantMetric(story.BrakeMetric, 0)
 		w.WantQueue(world.DeadLetterQueue, 10, 0)
 	})
 }
@@ -190,7 +179,7 @@ func TestAReleaseLetsHeldRetriesBecomeDeadLetters(t *testing.T) {
 func TestAResumeEndsTheBrakesPause(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		r := startBraked(w)
-		r.WantAdmin(resumeRequest, http.StatusOK)
+		r.WantAdmin(story.ResumeRequest, http.StatusOK)
 		time.Sleep(time.Second)
 		w.WantRequests("a #1 502", "b #1 502", "c #1 502", "d #1 200 @1s")
 		wantBrakeEnded(w)
@@ -200,11 +189,11 @@ func TestAResumeEndsTheBrakesPause(t *testing.T) {
 func TestAPauseNeitherWaitsForTheBrakeNorReleasesIt(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		r := startBraked(w)
-		wantAnsweredAt(w, r.Admin(pauseAndWait), "2s") // when the failed messages are in their new wait queue
+		story.WantAnsweredAt(w, r.Admin(story.PauseAndWait), "2s") // when the failed messages are in their new wait queue
 		w.Until(time.Minute)
 		w.Want("consumers", w.Broker.Consumers(world.Queue), 0)
-		r.WantMetric(brakeMetric, 1)
-		r.WantAdmin(resumeRequest, http.StatusOK)
+		r.WantMetric(story.BrakeMetric, 1)
+		r.WantAdmin(story.ResumeRequest, http.StatusOK)
 		time.Sleep(time.Second)
 		w.WantRequests("a #1 502", "b #1 502", "c #1 502", "d #1 200 @1m")
 		w.WantDeadLetters()
@@ -227,6 +216,6 @@ func TestMalformedMessagesPassTheBrakeAfterASuccess(t *testing.T) {
 		time.Sleep(time.Minute) // growing pauses would take ten
 		w.WantRequests(requests...)
 		w.WantDeadLetters(dead...)
-		w.WantLogged(1, brakeOn)
+		w.WantLogged(1, story.BrakeOn)
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -13,7 +14,7 @@ func TestADiscardFromADistantBrokerTakesAtMostThreeExports(t *testing.T) {
 
 	world.Run(t, world.Options{Latency: distant}, func(t *testing.T, w *world.World) {
 		w.Declare(world.DeadLetterQueue, nil)
-		fillDeadLetterQueue(w, 2000)
+		story.FillDeadLetterQueue(w, 2000)
 
 		w.Command("dead-letters", "export", "orders")
 		export := w.Elapsed()
@@ -32,7 +33,7 @@ func TestARetryLeavesHalfOfTheRateToLiveMessages(t *testing.T) {
 
 	withEachBulkRetry(t, options, func(t *testing.T, w *world.World, retry bulkRetry) {
 		w.Declare(world.DeadLetterQueue, nil)
-		fillDeadLetterQueue(w, 200)
+		story.FillDeadLetterQueue(w, 200)
 		r := w.Start("first")
 		time.Sleep(time.Minute)
 
@@ -52,7 +53,7 @@ func TestTheDefaultRateOfARetryCountsBatches(t *testing.T) {
 
 	withEachBulkRetry(t, options, func(_ *testing.T, w *world.World, retry bulkRetry) {
 		w.Declare(world.DeadLetterQueue, nil)
-		fillDeadLetterQueue(w, 100)
+		story.FillDeadLetterQueue(w, 100)
 		r := w.Start("first")
 		time.Sleep(time.Minute)
 
@@ -66,7 +67,7 @@ func TestADeletionIsNotSlowedByTheRateOfRequests(t *testing.T) {
 		world.RunCase(t, way, world.Options{Environ: []string{"FORWARD_RATE=1"}}, func(_ *testing.T, w *world.World) {
 			w.Declare(world.DeadLetterQueue, nil)
 			options := []string{"delete=true"}
-			for _, id := range fillDeadLetterQueue(w, 10) {
+			for _, id := range story.FillDeadLetterQueue(w, 10) {
 				options = append(options, "id="+id)
 			}
 			r := w.Start("first")

@@ -17,6 +17,7 @@ import (
 	"rabbitonce/proxy/test/kit/fakebroker"
 	"rabbitonce/proxy/test/kit/must"
 	"rabbitonce/proxy/test/kit/simnet"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -201,7 +202,7 @@ func TestWhatABulkRetryLeavesOutDependsOnThePolicy(t *testing.T) {
 				w.Want("an ID sends a conflict", ok, false)
 				w.WantText("the summary", w.Command("redrive", world.Queue, "--id", "conflict").Stdout, "not found, or left out: conflict")
 				_, ok = retry(w, r, "reason=conflict")()
-				w.Want("its reason does", []any{ok, slices.Contains(idsInQueue(w, world.DeadLetterQueue), "conflict")}, []any{true, false})
+				w.Want("its reason does", []any{ok, slices.Contains(story.IDsInQueue(w, world.DeadLetterQueue), "conflict")}, []any{true, false})
 			})
 		})
 	}
@@ -255,7 +256,7 @@ func TestABulkRetryKeepsTheOrderOfAnOrderedQueue(t *testing.T) {
 				time.Sleep(time.Minute)
 
 				output, ok := retry(w, r)()
-				w.Want("the result", []any{ok, idsInQueue(w, world.DeadLetterQueue)}, []any{false, ids})
+				w.Want("the result", []any{ok, story.IDsInQueue(w, world.DeadLetterQueue)}, []any{false, ids})
 				w.WantText("the refusal", output, "nothing was retried", "ORDERING")
 				must.Omit(t, output, "retry it by its name")
 
@@ -343,7 +344,7 @@ func TestCountsAreTrueAfterALostAck(t *testing.T) {
 				for delay := range 25 {
 					world.RunSerially(t, world.Options{}, func(t *testing.T, w *world.World) {
 						w.Declare(world.DeadLetterQueue, amqp.Table{"x-queue-type": kind})
-						fillDeadLetterQueue(w, n)
+						story.FillDeadLetterQueue(w, n)
 
 						running := w.StartCommand(world.Call{Args: slices.Concat([]string{"dead-letters"}, action, []string{"orders", "--all", "--json"})})
 						for len(w.Broker.Messages(world.DeadLetterQueue)) == n {
@@ -359,7 +360,7 @@ func TestCountsAreTrueAfterALostAck(t *testing.T) {
 						must.Succeed(t, json.Unmarshal([]byte(running.Wait().Stdout), &result))
 						time.Sleep(time.Second)
 
-						left := idsInQueue(w, world.DeadLetterQueue)
+						left := story.IDsInQueue(w, world.DeadLetterQueue)
 						handled := n - len(left)
 						for _, dead := range result.Unconfirmed {
 							isListed := slices.Contains(left, dead.ID)
@@ -429,7 +430,7 @@ func TestTheStepsForAnUnknownOutcomeRefuseAnIDOfTwoEvents(t *testing.T) {
 			w.WantQueue(world.DeadLetterQueue, 2, 0)
 		}
 
-		w.Want("a retry by name", w.Command("dead-letters", "retry", "orders", deadLetterNames(w)[0]).Code, 0)
+		w.Want("a retry by name", w.Command("dead-letters", "retry", "orders", story.DeadLetterNames(w)[0]).Code, 0)
 		w.WantQueue(world.Queue, 1, 0)
 	})
 }

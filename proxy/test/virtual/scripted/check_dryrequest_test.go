@@ -2,12 +2,12 @@ package scripted
 
 import (
 	"net/http"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -23,7 +23,7 @@ func TestTheDryRequestTellsHowManyWorkersAreNeeded(t *testing.T) {
 		"a line that fits":    {nil, 14 * time.Second, ""},
 	} {
 		world.RunCase(t, name, world.Options{Environ: tc.settings}, func(t *testing.T, w *world.World) {
-			serveWithOneWorker(w, tc.work)
+			story.ServeWithOneWorker(w, tc.work)
 
 			result := w.Command("check", "--dry-request", "{}", "--timeout", "1m")
 
@@ -66,34 +66,6 @@ func TestCheckExplainsARefusedOrUnansweredSample(t *testing.T) {
 	}
 }
 
-func TestCheckNamesTheLikelyCauseBeforeAnInvalidSample(t *testing.T) {
-	for status, cause := range map[int]string{
-		http.StatusNotFound:             "check the path of FORWARD_URL",
-		http.StatusInternalServerError:  "read in the service's log",
-		http.StatusUnsupportedMediaType: "does not accept this content type",
-		http.StatusForbidden:            "requires credentials",
-	} {
-		world.RunCase(t, http.StatusText(status), world.Options{}, func(t *testing.T, w *world.World) {
-			w.Handle(world.Always(world.Reply{Status: status}))
-
-			report := w.Command("check", "--dry-request", "{}").Stdout
-
-			before, after, _ := strings.Cut(report, cause)
-			must.Omit(t, before, "sample")
-			must.Contain(t, after, "sample")
-		})
-	}
-
-	runSearch(t, "a crash, with a search", func(w *world.World, _ *searchApp) {
-		w.Handle(world.Always(world.Reply{Status: http.StatusInternalServerError}))
-
-		report := w.StartCommand(world.Call{Args: []string{"check", "--dry-request", "{}"}, Environ: atDefaultTimes}).Wait().Stdout
-
-		_, after, _ := strings.Cut(report, "read in the service's log")
-		w.WantText("what follows the cause in "+report, after, "set FORWARD_STATUS_REJECT=400,422,500")
-	})
-}
-
 func TestCheckLeadsToAPromptDeadLetterForARefusalWith403(t *testing.T) {
 	for name, c := range map[string]struct {
 		before []string
@@ -113,14 +85,14 @@ func TestCheckLeadsToAPromptDeadLetterForARefusalWith403(t *testing.T) {
 		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Reply{Status: http.StatusForbidden, Body: "unknown team"}))
 
-			must.Contain(t, runWithInput(w, "check --dry-request {}", "", 1, c.before...), c.advice...)
+			must.Contain(t, story.RunWithInput(w, "check --dry-request {}", "", 1, c.before...), c.advice...)
 
-			again := runWithInput(w, "check --dry-request {}", "", 1, c.after...)
+			again := story.RunWithInput(w, "check --dry-request {}", "", 1, c.after...)
 			must.Contain(t, again, "dead-lettered at once", "invalid on purpose")
 			must.Omit(t, again, "FORWARD_STATUS_REJECT")
 
 			w.Start("first", c.after...)
-			publishThenWait(w, 10*time.Second, "bad")
+			story.PublishThenWait(w, 10*time.Second, "bad")
 			w.WantFinished("bad rejected")
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -107,7 +108,7 @@ func TestCheckFindsAPauseBehindAQueueThatTheProcessLacks(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		w.Want("the exit code of pause", r.Command("pause", world.Queue).Code, 0)
 
-		report := runWithInput(w, "check", "", 0, "QUEUES=next,"+world.Queue)
+		report := story.RunWithInput(w, "check", "", 0, "QUEUES=next,"+world.Queue)
 
 		must.Contain(t, report, "warn  process of "+world.Queue, "info  process ", "does not consume next")
 		must.Omit(t, report, "not checked:")

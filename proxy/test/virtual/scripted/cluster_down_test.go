@@ -16,6 +16,7 @@ import (
 	"rabbitonce/proxy/broker/policy"
 	"rabbitonce/proxy/test/kit/fakebroker"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -47,8 +48,8 @@ func TestOwnQueuesThatAreDownAreCalledDown(t *testing.T) {
 		w.Broker.SetMembers(world.DeadLetterQueue, threeMembers("", "a", "b"))
 		time.Sleep(2 * time.Minute)
 
-		w.WantText("notices", clusterNotices(r), waitQueueOf30s+": 1 of its 3 member(s) are online", "orders.dead: it has no leader")
-		wantWaitingLetters(w, r, 2)
+		w.WantText("notices", story.NoticesText(r), waitQueueOf30s+": 1 of its 3 member(s) are online", "orders.dead: it has no leader")
+		story.WantWaitingLetters(w, r, 2)
 		r.WantMetric(`rabbitonce_queue_down{affected_queue="orders.wait.30s"}`, 1)
 		w.WantLogged(1, "", "notice=own-queue-down", "level=WARN")
 
@@ -64,8 +65,8 @@ func TestOwnQueuesThatAreDownAreCalledDown(t *testing.T) {
 		declareOnThreeNodes(w)
 		time.Sleep(16 * time.Second)
 		r.WantState("consuming")
-		time.Sleep(noticeDebounce)
-		w.WantLogged(1, noticeEnded, "notice=own-queue-down")
+		time.Sleep(story.NoticeDebounce)
+		w.WantLogged(1, story.NoticeEnded, "notice=own-queue-down")
 	})
 }
 
@@ -157,11 +158,11 @@ func TestANodeThatIsCutOffHidesNoDeadLetters(t *testing.T) {
 		declareOnThreeNodes(w)
 		r := w.Start("first")
 		time.Sleep(time.Minute)
-		nodes[0].CutOff(partitions["follower"])
+		nodes[0].CutOff(story.Partitions["follower"])
 
 		for range 12 { // each reading and each command picks a host at random
 			time.Sleep(time.Minute)
-			wantWaitingLetters(w, r, 2)
+			story.WantWaitingLetters(w, r, 2)
 			w.WantText("check", w.Command("check").Stdout, "exists, 2 message(s)")
 			w.Want("exit code of dead-letters", w.Command("dead-letters", world.Queue).Code, 0)
 		}
@@ -195,7 +196,7 @@ func balance(w *world.World, nodes []*fakebroker.Node) *atomic.Int32 {
 }
 
 func TestAReplicaBehindOneAddressLeavesANodeThatIsCutOff(t *testing.T) {
-	for name, partition := range partitions {
+	for name, partition := range story.Partitions {
 		options := onCluster(1, withAPI, "FORWARD_BRAKE_AFTER=0") // every message is rejected
 
 		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {

@@ -12,6 +12,7 @@ import (
 
 	"rabbitonce/proxy/test/kit/fakebroker"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -60,8 +61,6 @@ func wantResumedInOrder(w *world.World, ids []string, after string) {
 	w.WantRequests(want...)
 	w.WantFinished()
 }
-
-func clusterNotices(r *world.Replica) string { return strings.Join(noticesOnThePage(r), "\n") }
 
 func TestOrderHoldsWhenTheNodeIsLost(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -115,11 +114,11 @@ func TestOrderHoldsWhenOnlyTheClientsSideIsReset(t *testing.T) {
 				leg.ResetClient()
 			}
 			time.Sleep(3 * time.Second)
-			w.WantText("the notice", statusPageOf(r), "keeps the messages", "only the connection")
+			w.WantText("the notice", story.StatusPageOf(r), "keeps the messages", "only the connection")
 
 			wantResumedInOrder(w, ids, "13s..18s") // the fake broker gives a connection up 20 seconds after its last frame
 			w.WantLogged(0, waitIsOver)
-			w.Want("notices afterwards", clusterNotices(r), "")
+			w.Want("notices afterwards", story.NoticesText(r), "")
 		})
 	}
 }
@@ -151,12 +150,12 @@ func TestTheStatusShowsThatTheBrokerKeepsMessages(t *testing.T) {
 			}
 
 			time.Sleep(3 * time.Second)
-			w.Want("notices", len(noticesOnThePage(r)), 1)
-			w.WantText("the notice", clusterNotices(r), keepsLost, timeoutKey)
+			w.Want("notices", len(story.NoticesOnThePage(r)), 1)
+			w.WantText("the notice", story.NoticesText(r), keepsLost, timeoutKey)
 			w.WantText("check", r.Command("check").Stdout, keepsLost, `"consumer-disconnected-timeout": 5000`)
 
 			time.Sleep(80 * time.Second)
-			w.Want("notices afterwards", clusterNotices(r), "")
+			w.Want("notices afterwards", story.NoticesText(r), "")
 		})
 	}
 }
@@ -258,7 +257,7 @@ func TestALostConnectionToASoundBrokerCausesNoWait(t *testing.T) {
 
 			for range 20 {
 				time.Sleep(time.Second)
-				must.Omit(t, clusterNotices(r), keepsLost)
+				must.Omit(t, story.NoticesText(r), keepsLost)
 			}
 			w.WantLogged(0, waitIsOver)
 		})
@@ -344,7 +343,7 @@ func TestAnotherProgramOnOneNodeCausesNoWait(t *testing.T) {
 
 			for range 10 {
 				r.WantState("consuming")
-				must.Omit(t, clusterNotices(r), keepsLost)
+				must.Omit(t, story.NoticesText(r), keepsLost)
 				time.Sleep(time.Second)
 			}
 		})

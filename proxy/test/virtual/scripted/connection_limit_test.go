@@ -10,6 +10,7 @@ import (
 
 	"rabbitonce/proxy/status"
 	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -48,10 +49,6 @@ func TestEveryQueueIsConsumedAtALimitOfConnections(t *testing.T) {
 	}
 }
 
-func withConnectionLimit(limit int, settings ...string) world.Options {
-	return world.Options{Environ: settings, Broker: fakebroker.Options{MaxConnections: limit}}
-}
-
 func wantConsumersUndisturbed(w *world.World) {
 	w.WantLogged(0, "waiting", "part=consumer")
 }
@@ -66,36 +63,36 @@ func wantDeadLetterPublished(w *world.World) {
 
 func TestARefreshTakesNoOtherConnection(t *testing.T) {
 	for name, options := range map[string]world.Options{
-		"of a consumer": withConnectionLimit(4, "QUEUES=orders,b,c", "QUEUE_C_ORDERING=queue"),
-		"of replies":    withConnectionLimit(2),
+		"of a consumer": story.WithConnectionLimit(4, "QUEUES=orders,b,c", "QUEUE_C_ORDERING=queue"),
+		"of replies":    story.WithConnectionLimit(2),
 	} {
-		options.Environ = append(options.Environ, withReplies.Environ...)
+		options.Environ = append(options.Environ, story.WithReplies.Environ...)
 
 		world.RunCase(t, name, options, func(_ *testing.T, w *world.World) {
-			startReplying(w)
+			story.StartReplying(w)
 			ids := world.IDs("call", 40)
 			for _, id := range ids {
 				time.Sleep(20 * time.Second)
-				callWith(w, replyQueue, id)
+				story.CallWith(w, story.ReplyQueue, id)
 			}
 			time.Sleep(time.Second)
 
-			w.Want("replies", answeredCalls(w), ids)
+			w.Want("replies", story.AnsweredCalls(w), ids)
 			wantConsumersUndisturbed(w)
 		})
 	}
 }
 
 func TestRepliesGiveWayToAQueueThatWouldExpire(t *testing.T) {
-	options := withConnectionLimit(2, withReplies.Environ...)
+	options := story.WithConnectionLimit(2, story.WithReplies.Environ...)
 	options.Arguments = amqp.Table{"x-expires": time.Minute.Milliseconds()}
 
 	world.Run(t, options, func(_ *testing.T, w *world.World) {
-		r := startReplying(w)
+		r := story.StartReplying(w)
 		time.Sleep(time.Second)
-		callWith(w, replyQueue, "a")
+		story.CallWith(w, story.ReplyQueue, "a")
 		time.Sleep(time.Second)
-		wantReplies(r, "sent", 1)
+		story.WantReplies(r, "sent", 1)
 
 		r.SetPaused(true)
 		time.Sleep(time.Second)
@@ -106,14 +103,14 @@ func TestRepliesGiveWayToAQueueThatWouldExpire(t *testing.T) {
 }
 
 func TestRepliesGiveWayBeforeAConsumer(t *testing.T) {
-	options := withConnectionLimit(3, append([]string{"QUEUES=orders,b"}, withReplies.Environ...)...)
+	options := story.WithConnectionLimit(3, append([]string{"QUEUES=orders,b"}, story.WithReplies.Environ...)...)
 
 	world.Run(t, options, func(_ *testing.T, w *world.World) {
-		r := startReplying(w)
+		r := story.StartReplying(w)
 		time.Sleep(time.Second)
-		callWith(w, replyQueue, "a")
+		story.CallWith(w, story.ReplyQueue, "a")
 		time.Sleep(time.Second)
-		wantReplies(r, "sent", 1)
+		story.WantReplies(r, "sent", 1)
 
 		wantDeadLetterPublished(w)
 		wantConsumersUndisturbed(w)
@@ -121,12 +118,12 @@ func TestRepliesGiveWayBeforeAConsumer(t *testing.T) {
 }
 
 func TestRepliesGiveWayToTheServicesMessages(t *testing.T) {
-	world.Run(t, withConnectionLimit(2, withReplies.Environ...), func(t *testing.T, w *world.World) {
-		r := startReplying(w, "PUBLISH_TO=shop/#")
+	world.Run(t, story.WithConnectionLimit(2, story.WithReplies.Environ...), func(t *testing.T, w *world.World) {
+		r := story.StartReplying(w, "PUBLISH_TO=shop/#")
 		time.Sleep(time.Second)
-		callWith(w, replyQueue, "a")
+		story.CallWith(w, story.ReplyQueue, "a")
 		time.Sleep(time.Second)
-		wantReplies(r, "sent", 1)
+		story.WantReplies(r, "sent", 1)
 
 		var running sync.WaitGroup
 		running.Go(func() { r.Outbound.Run(t.Context()) })
@@ -140,16 +137,16 @@ func TestBindingsGiveWayAndGoOn(t *testing.T) {
 	for name, needConnection := range map[string]func(*world.World){
 		"to a dead letter": wantDeadLetterPublished,
 		"to a reply": func(w *world.World) {
-			callWith(w, replyQueue, "a")
+			story.CallWith(w, story.ReplyQueue, "a")
 			time.Sleep(time.Second)
-			w.Want("replies", answeredCalls(w), []string{"a"})
+			w.Want("replies", story.AnsweredCalls(w), []string{"a"})
 		},
 	} {
-		options := withConnectionLimit(3, "QUEUES=orders,b", "QUEUE_ORDERS_RABBITMQ_BIND=billing/paid,shop/orders.*")
+		options := story.WithConnectionLimit(3, "QUEUES=orders,b", "QUEUE_ORDERS_RABBITMQ_BIND=billing/paid,shop/orders.*")
 
 		world.RunCase(t, name, options, func(_ *testing.T, w *world.World) {
 			declareExchanges(w)
-			startReplying(w, withReplies.Environ...)
+			story.StartReplying(w, story.WithReplies.Environ...)
 			time.Sleep(time.Minute)
 			w.Want("connections", len(w.Net.Legs("first", world.BrokerAddress)), 3)
 

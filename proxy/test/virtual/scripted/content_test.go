@@ -9,10 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/proxy/test/kit/must"
-	"rabbitonce/proxy/test/kit/world"
-
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
+	"rabbitonce/proxy/test/kit/world"
 )
 
 func TestBodiesArriveUnchanged(t *testing.T) {
@@ -20,10 +21,10 @@ func TestBodiesArriveUnchanged(t *testing.T) {
 	for i := range every {
 		every[i] = byte(i)
 	}
-	runUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
+	story.RunUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
 		for i, body := range []string{"", "\x00", string(every), "a\r\nb\nc\rd\r\n\r\n", "\xef\xbb\xbf{}", "caf\xe9", strings.Repeat(string(every), 4000)} {
 			m := amqp.Publishing{MessageId: fmt.Sprint("m", i), Body: []byte(body)}
-			deliver(w, m, m)
+			story.Deliver(w, m, m)
 			got := w.Requests(m.MessageId)
 			w.Want(m.MessageId+" arrives once and whole", len(got) == 1 && got[0].Body == body, true)
 		}
@@ -32,8 +33,8 @@ func TestBodiesArriveUnchanged(t *testing.T) {
 }
 
 func TestABareMessageHasOnlyTheHeadersOfEveryRequest(t *testing.T) {
-	runUnbraked(t, []string{"FORWARD_TIMEOUT=30s"}, func(w *world.World, _ *world.Replica) {
-		deliver(w, amqp.Publishing{MessageId: "a"})
+	story.RunUnbraked(t, []string{"FORWARD_TIMEOUT=30s"}, func(w *world.World, _ *world.Replica) {
+		story.Deliver(w, amqp.Publishing{MessageId: "a"})
 		r := w.Requests()[0]
 		deadline, _ := time.Parse(time.RFC3339, r.Header.Get("Delivery-Deadline"))
 		w.WantDuration("the deadline", deadline.Sub(r.At), "29s..30s")
@@ -46,7 +47,7 @@ func TestABareMessageHasOnlyTheHeadersOfEveryRequest(t *testing.T) {
 }
 
 func TestPublishersConventionsAreTranslated(t *testing.T) {
-	runUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
+	story.RunUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
 		celery := amqp.Table{"compression": "application/x-gzip"}
 		for i, c := range []struct {
 			message            amqp.Publishing
@@ -69,7 +70,7 @@ func TestPublishersConventionsAreTranslated(t *testing.T) {
 			{amqp.Publishing{Timestamp: time.Unix(1700000000123456, 0)}, "", "RabbitMQ-Timestamp", "2023-11-14T22:13:20.123456Z"},
 		} {
 			c.message.MessageId, c.message.Body = fmt.Sprint("m", i), []byte(c.body)
-			deliver(w, c.message)
+			story.Deliver(w, c.message)
 			r := w.Requests()[i]
 			w.Want(c.header+" and body of "+r.ID, []string{r.Header.Get(c.header), r.Body}, []string{c.want, c.body})
 		}
@@ -81,10 +82,10 @@ func TestTheHeadersFileIsReadAgain(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "headers")
 	write := func(text string) { must.Succeed(t, os.WriteFile(file, []byte(text), 0o600)) }
 	write("content-type: text/first\n")
-	runUnbraked(t, []string{"FORWARD_HEADERS_FILE=" + file}, func(w *world.World, _ *world.Replica) {
+	story.RunUnbraked(t, []string{"FORWARD_HEADERS_FILE=" + file}, func(w *world.World, _ *world.Replica) {
 		for i, step := range [][2]string{{"", "text/first"}, {"", "text/first"}, {"content-type: text/second\n", "text/second"}} {
 			write(step[0])
-			deliver(w, amqp.Publishing{MessageId: fmt.Sprint("m", i), ContentType: "text/own"})
+			story.Deliver(w, amqp.Publishing{MessageId: fmt.Sprint("m", i), ContentType: "text/own"})
 			w.Want("Content-Type", w.Requests()[i].Header["Content-Type"], []string{step[1]})
 		}
 		w.WantLogged(1, "FORWARD_HEADERS_FILE cannot be used")
@@ -92,8 +93,8 @@ func TestTheHeadersFileIsReadAgain(t *testing.T) {
 }
 
 func TestAHeaderInAnotherCaseIsPointedOut(t *testing.T) {
-	runUnbraked(t, []string{"FORWARD_URL=http://" + world.ServiceAddress + "/{header:Shop}?t={header:Topic}"}, func(w *world.World, _ *world.Replica) {
-		deliver(w, amqp.Publishing{MessageId: "path", Headers: amqp.Table{"shop": "a"}}, amqp.Publishing{MessageId: "query", Headers: amqp.Table{"Shop": "a", "topic": "b"}})
+	story.RunUnbraked(t, []string{"FORWARD_URL=http://" + world.ServiceAddress + "/{header:Shop}?t={header:Topic}"}, func(w *world.World, _ *world.Replica) {
+		story.Deliver(w, amqp.Publishing{MessageId: "path", Headers: amqp.Table{"shop": "a"}}, amqp.Publishing{MessageId: "query", Headers: amqp.Table{"Shop": "a", "topic": "b"}})
 		w.WantText("the dead letter's line", fmt.Sprint(w.Logged("dead letter")), "there is shop: case counts")
 		w.WantText("the log", fmt.Sprint(w.Logs()), "{header:Topic}", "there is topic: case counts")
 	})
@@ -115,9 +116,9 @@ func TestUnusualResponsesHaveTheirOutcome(t *testing.T) {
 		"quotes TLS":      {world.Reply{Status: 400, Body: "Client sent an HTTP request to an HTTPS server."}, "reject"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			runUnbraked(t, []string{"QUEUE_ORDERS_FORWARD_FAIL_TEXT=Fatal error", "LOG_LEVEL=debug"}, func(w *world.World, _ *world.Replica) {
+			story.RunUnbraked(t, []string{"QUEUE_ORDERS_FORWARD_FAIL_TEXT=Fatal error", "LOG_LEVEL=debug"}, func(w *world.World, _ *world.Replica) {
 				w.Script("a", c.reply, world.Reply{})
-				deliver(w, world.Message("a"))
+				story.Deliver(w, world.Message("a"))
 				w.WantLogged(1, "", "level=DEBUG", "attempt=1", "outcome="+c.outcome)
 				w.WantSettled()
 			})
@@ -127,18 +128,18 @@ func TestUnusualResponsesHaveTheirOutcome(t *testing.T) {
 
 func TestEachQueueUsesItsOwnSettings(t *testing.T) {
 	const own = "QUEUE_EU_BILLS_"
-	runUnbraked(t, []string{
+	story.RunUnbraked(t, []string{
 		"QUEUES= orders , eu.bills,", "PREFETCH=5000", own + "PREFETCH=3", own + "FORWARD_CONCURRENCY=1", own + "DEDUP_ID_FROM=json:/id",
 		own + "FORWARD_URL=http://" + world.ServiceAddress + "/own/{queue}", own + "DEADLETTER_QUEUE=own.dead",
 		own + "RETRY_MAX_ATTEMPTS=9", "RABBITONCE_" + own + "RETRY_MAX_ATTEMPTS=2",
 	}, func(w *world.World, r *world.Replica) {
 		w.Script("bad", world.Reply{Status: 500})
 		m := amqp.Publishing{MessageId: "m", Body: []byte(`{"id": "j"}`)}
-		w.PublishTo("eu.bills", m, withBodyOnly(`{"id": "j"}`), withBodyOnly(`{"id": "bad"}`))
-		deliver(w, m)
+		w.PublishTo("eu.bills", m, story.WithBodyOnly(`{"id": "j"}`), story.WithBodyOnly(`{"id": "bad"}`))
+		story.Deliver(w, m)
 		w.WantRequests("m #1 200", "j #1 200", "bad #1 500", "bad #2 500")
 		w.Want("paths", []string{w.Requests("m")[0].Path, w.Requests("j")[0].Path}, []string{"/messages", "/own/eu.bills"})
-		wantAddedHeaders(w, w.Broker.Messages("own.dead")[0], amqp.Table{"queue": "eu.bills", "reason": "attempts-exhausted"})
+		story.WantAddedHeaders(w, w.Broker.Messages("own.dead")[0], amqp.Table{"queue": "eu.bills", "reason": "attempts-exhausted"})
 		q := r.Status().Queues
 		w.Want("prefetches, one lowered, and concurrency", []int{q[0].Prefetch, q[1].Prefetch, q[1].Concurrency}, []int{60, 3, 1})
 	})

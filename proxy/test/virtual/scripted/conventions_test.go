@@ -5,10 +5,11 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/dedup"
-	"rabbitonce/proxy/test/kit/world"
-
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/test/kit/story"
+	"rabbitonce/proxy/test/kit/world"
 )
 
 // PHP sends this header as the script sets it, and the body as the script prints it.
@@ -30,9 +31,9 @@ func TestTheStatusDecidesIfTheBodyOnlyClaimsToBeChunked(t *testing.T) {
 		"200 OK\r\nContent-Length: 9\r\nX:" + claimsChunks + "stored": "unknown",
 	} {
 		t.Run(raw, func(t *testing.T) {
-			runUnbraked(t, []string{"FORWARD_FAIL_TEXT=Fatal error", "LOG_LEVEL=debug"}, func(w *world.World, _ *world.Replica) {
+			story.RunUnbraked(t, []string{"FORWARD_FAIL_TEXT=Fatal error", "LOG_LEVEL=debug"}, func(w *world.World, _ *world.Replica) {
 				w.Script("a", world.Reply{Raw: "HTTP/1.1 " + raw}, world.Reply{})
-				deliver(w, world.Message("a"))
+				story.Deliver(w, world.Message("a"))
 				w.Want("the first outcome is "+outcome, len(w.Logged("", "attempt=1", "outcome="+outcome)) > 0, true)
 			})
 		})
@@ -65,7 +66,7 @@ func TestHealthChecksAndLookupsMayBeAsMalformedAsAnyAnswer(t *testing.T) {
 
 // Express answers 415 to JSON or a form in a character set whose name does not begin with "utf-".
 func TestOtherNamesOfUTF8AreSentAsUTF8(t *testing.T) {
-	runUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
+	story.RunUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
 		for i, c := range [][3]string{
 			{"application/json", "us-ascii", "application/json; charset=utf-8"},
 			{"application/ld+JSON; charset=ASCII", "", "application/ld+JSON; charset=utf-8"},
@@ -77,18 +78,18 @@ func TestOtherNamesOfUTF8AreSentAsUTF8(t *testing.T) {
 			{`application/json; charset="UTF-8"`, "", `application/json; charset="UTF-8"`},
 			{"text/xml", "us-ascii", "text/xml; charset=us-ascii"},
 		} {
-			deliver(w, amqp.Publishing{MessageId: fmt.Sprint("m", i), ContentType: c[0], ContentEncoding: c[1], Body: []byte("{}")})
+			story.Deliver(w, amqp.Publishing{MessageId: fmt.Sprint("m", i), ContentType: c[0], ContentEncoding: c[1], Body: []byte("{}")})
 			w.Want("Content-Type for "+c[0], w.Requests()[i].Header.Get("Content-Type"), c[2])
 		}
 	})
 }
 
 func TestASpringBatchIsPointedOut(t *testing.T) {
-	runUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
-		deliver(w, amqp.Publishing{MessageId: "single", Headers: amqp.Table{"__TypeId__": "Order"}})
+	story.RunUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
+		story.Deliver(w, amqp.Publishing{MessageId: "single", Headers: amqp.Table{"__TypeId__": "Order"}})
 		w.WantLogged(0, "a message is a Spring batch")
 		for _, id := range []string{"a", "b"} {
-			deliver(w, amqp.Publishing{MessageId: id, Headers: amqp.Table{"springBatchFormat": "lengthHeader4"}, Body: []byte("\x00\x00\x00\x02{}")})
+			story.Deliver(w, amqp.Publishing{MessageId: id, Headers: amqp.Table{"springBatchFormat": "lengthHeader4"}, Body: []byte("\x00\x00\x00\x02{}")})
 		}
 		w.WantLogged(1, "a message is a Spring batch", "level=WARN")
 	})

@@ -1,35 +1,13 @@
 package scripted
 
 import (
-	"bytes"
-	"net"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
-
-// countingLogins is a client's connection that notes whether it logs in for counting.
-type countingLogins struct {
-	net.Conn
-	total *atomic.Int32
-}
-
-func (c countingLogins) Read(data []byte) (int, error) {
-	n, err := c.Conn.Read(data)
-	if bytes.Contains(data[:n], []byte("rabbitonce status")) {
-		c.total.Add(1)
-	}
-	return n, err
-}
-
-func watchCountingLogins(w *world.World) *atomic.Int32 {
-	total := new(atomic.Int32)
-	w.Net.Serve(world.BrokerAddress, func(conn net.Conn) { w.Broker.Serve(countingLogins{Conn: conn, total: total}) })
-	return total
-}
 
 func limitDeadLetters(w *world.World, length int) {
 	w.Broker.SetPolicy(fakebroker.Policy{Name: "limit", Pattern: `\.dead$`, Definition: map[string]any{"max-length": length}})
@@ -37,13 +15,13 @@ func limitDeadLetters(w *world.World, length int) {
 
 func TestRegularCountsShareOneConnectionEvery30Seconds(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		logins := watchCountingLogins(w)
+		logins := story.WatchCountingLogins(w)
 		w.Script("order-100", world.Reply{Status: 422})
 		r := w.Start("first")
 
 		for i, id := range world.IDs("order", 590) {
 			if i%50 == 35 {
-				w.Script(id, deferredBy(40), world.Reply{})
+				w.Script(id, story.DeferredBy(40), world.Reply{})
 			}
 			w.Publish(id)
 			w.Until(time.Duration(i+1) * time.Second)
@@ -59,8 +37,8 @@ func TestRegularCountsShareOneConnectionEvery30Seconds(t *testing.T) {
 }
 
 func TestDeadLettersUnderALengthLimitShareAConnection(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{managementSetting}}, func(t *testing.T, w *world.World) {
-		logins := watchCountingLogins(w)
+	world.Run(t, world.Options{Environ: []string{story.WithManagement}}, func(t *testing.T, w *world.World) {
+		logins := story.WatchCountingLogins(w)
 		limitDeadLetters(w, 1000)
 		w.Start("first", "FORWARD_BRAKE_AFTER=0", "FORWARD_RATE=1.1")
 		w.Publish("good")
@@ -78,7 +56,7 @@ func TestDeadLettersUnderALengthLimitShareAConnection(t *testing.T) {
 }
 
 func TestCountingGivesWayBeforeAConsumer(t *testing.T) {
-	world.Run(t, withConnectionLimit(3, "QUEUES=orders,b"), func(_ *testing.T, w *world.World) {
+	world.Run(t, story.WithConnectionLimit(3, "QUEUES=orders,b"), func(_ *testing.T, w *world.World) {
 		w.Start("first")
 		w.Until(10100 * time.Millisecond)
 		w.Want("connections after the first count", len(w.Net.Legs("first", world.BrokerAddress)), 3)
@@ -89,14 +67,14 @@ func TestCountingGivesWayBeforeAConsumer(t *testing.T) {
 }
 
 func TestCountingGivesWayToAReply(t *testing.T) {
-	world.Run(t, withConnectionLimit(2, withReplies.Environ...), func(_ *testing.T, w *world.World) {
-		startReplying(w)
+	world.Run(t, story.WithConnectionLimit(2, story.WithReplies.Environ...), func(_ *testing.T, w *world.World) {
+		story.StartReplying(w)
 		w.Until(10100 * time.Millisecond)
 		w.Want("connections after the first count", len(w.Net.Legs("first", world.BrokerAddress)), 2)
 
-		callWith(w, replyQueue, "a")
+		story.CallWith(w, story.ReplyQueue, "a")
 		time.Sleep(time.Second)
-		w.Want("replies", answeredCalls(w), []string{"a"})
+		w.Want("replies", story.AnsweredCalls(w), []string{"a"})
 	})
 }
 

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/test/kit/world"
-
-	amqp "github.com/rabbitmq/amqp091-go"
 )
 
 func TestByDefaultRabbitonceCutsNoSlowRequestOff(t *testing.T) {

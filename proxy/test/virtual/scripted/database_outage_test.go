@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -45,7 +46,7 @@ func TestAHealthPathThatChecksTheDatabaseEndsAnOutageWithinSeconds(t *testing.T)
 			for i := range c.replicas {
 				w.Start(fmt.Sprint("replica-", i))
 			}
-			deliver(w, world.Message("before"))
+			story.Deliver(w, world.Message("before"))
 
 			isDown.Store(true)
 			ids := world.IDs("m", int(outage/interval))

@@ -7,23 +7,17 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/proxy/test/kit/fakebroker"
-	"rabbitonce/proxy/test/kit/world"
-
 	amqp "github.com/rabbitmq/amqp091-go"
-)
 
-// wantAddedHeaders wants x-rabbitonce- headers of a dead letter. Nil means absent.
-func wantAddedHeaders(w *world.World, m fakebroker.Message, want amqp.Table) {
-	for name, value := range want {
-		w.Want("x-rabbitonce-"+name+" of "+m.ID, m.Headers["x-rabbitonce-"+name], value)
-	}
-}
+	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
+	"rabbitonce/proxy/test/kit/world"
+)
 
 // newestDeadLetter delivers a message, and wants exactly one more dead letter.
 func newestDeadLetter(w *world.World, m amqp.Publishing) fakebroker.Message {
 	before := len(w.Broker.Messages(world.DeadLetterQueue))
-	deliver(w, m)
+	story.Deliver(w, m)
 	all := w.Broker.Messages(world.DeadLetterQueue)
 	w.Want("dead letters", len(all), before+1)
 	return append(all, fakebroker.Message{})[before]
@@ -43,10 +37,10 @@ func TestADeadLetterStatesWhatHappened(t *testing.T) {
 		"unknown by status": {"FORWARD_ON_UNKNOWN=deadletter", 504, amqp.Table{"reason": "unknown-outcome", "attempts": int64(1), "status": int64(504), "response": "why"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			runUnbraked(t, strings.Fields(c.settings), func(w *world.World, _ *world.Replica) {
+			story.RunUnbraked(t, strings.Fields(c.settings), func(w *world.World, _ *world.Replica) {
 				w.Handle(world.Always(world.Reply{Status: c.status, Drop: c.status == 0, Body: "why"}))
 				m := newestDeadLetter(w, amqp.Publishing{MessageId: "a", DeliveryMode: amqp.Transient})
-				wantAddedHeaders(w, m, c.want)
+				story.WantAddedHeaders(w, m, c.want)
 				w.Want("delivery mode", m.Publishing.DeliveryMode, amqp.Persistent)
 				if problem, _ := m.Headers["x-rabbitonce-error"].(string); c.status == 0 && problem == "" {
 					t.Error("no x-rabbitonce-error for an outcome without a response")
@@ -63,7 +57,7 @@ func TestADeadLetterStatesWhatHappened(t *testing.T) {
 }
 
 func TestDeadLettersOfOneMomentStayApart(t *testing.T) {
-	runUnbraked(t, []string{"RETRY_MAX_ATTEMPTS=1", "FORWARD_CONCURRENCY=8"}, func(w *world.World, _ *world.Replica) {
+	story.RunUnbraked(t, []string{"RETRY_MAX_ATTEMPTS=1", "FORWARD_CONCURRENCY=8"}, func(w *world.World, _ *world.Replica) {
 		w.Handle(func(r world.Request) world.Reply { return world.Reply{Status: 400 + 100*(len(r.ID)%2), Body: r.ID} })
 		var want []string
 		for _, id := range world.IDs("m", 50) {
@@ -83,21 +77,21 @@ func TestDeadLettersOfOneMomentStayApart(t *testing.T) {
 }
 
 func TestOnlyTheResponseIsShortenedInADeadLetter(t *testing.T) {
-	runUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
+	story.RunUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
 		w.Handle(world.Always(world.Reply{Status: 400, Body: strings.Repeat("ä", 2000)}))
 		body, big := bytes.Repeat([]byte{0, 0xff, '\r', '\n'}, 1<<18), strings.Repeat("x", 100_000)
 		m := newestDeadLetter(w, amqp.Publishing{MessageId: "a", Body: body, Headers: amqp.Table{"big": big}})
 		w.Want("body and header are whole", bytes.Equal(m.Body, body) && m.Headers["big"] == big, true)
-		wantAddedHeaders(w, m, amqp.Table{"response": strings.Repeat("ä", 512)})
+		story.WantAddedHeaders(w, m, amqp.Table{"response": strings.Repeat("ä", 512)})
 	})
 }
 
 func TestTheDeadLetterQueueIsUsedAsItIsOrDeclaredAgain(t *testing.T) {
-	runUnbraked(t, []string{"DEADLETTER_QUEUE={queue}-failed"}, func(w *world.World, r *world.Replica) {
+	story.RunUnbraked(t, []string{"DEADLETTER_QUEUE={queue}-failed"}, func(w *world.World, r *world.Replica) {
 		w.Declare("orders-failed", amqp.Table{"x-queue-type": "classic", "x-max-length": int32(1000)})
 		w.Handle(world.Always(world.Reply{Status: 400}))
 		for _, id := range []string{"before", "after"} {
-			deliver(w, world.Message(id))
+			story.Deliver(w, world.Message(id))
 			w.WantQueue("orders-failed", 1, 0)
 			w.Want("queues", w.Broker.Queues(), []string{world.Queue, "orders-failed"})
 			w.Broker.Delete("orders-failed")
@@ -109,40 +103,40 @@ func TestTheDeadLetterQueueIsUsedAsItIsOrDeclaredAgain(t *testing.T) {
 // The tests below publish a dead letter to its queue again, as a shovel does.
 
 func TestAShovelledDeadLetterIsTriedAnew(t *testing.T) {
-	runUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
+	story.RunUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
 		w.Script("a", world.Reply{Status: 400}, world.Reply{Status: 422, Body: "still broken"}, world.Reply{})
 		first := newestDeadLetter(w, world.Message("a"))
 		second := newestDeadLetter(w, first.Publishing)
-		wantAddedHeaders(w, second, amqp.Table{"attempts": int64(1), "status": int64(422), "response": "still broken", "routing-key": world.Queue})
+		story.WantAddedHeaders(w, second, amqp.Table{"attempts": int64(1), "status": int64(422), "response": "still broken", "routing-key": world.Queue})
 		w.Want("one dead-id for both", first.Headers["x-rabbitonce-dead-id"] == second.Headers["x-rabbitonce-dead-id"], false)
-		deliver(w, second.Publishing)
-		deliver(w, first.Publishing) // a duplicate by now
+		story.Deliver(w, second.Publishing)
+		story.Deliver(w, first.Publishing) // a duplicate by now
 		w.WantRequests("a #1 400", "a #1 422", "a #1 200")
 		w.WantFinished("a rejected", "a rejected")
 	})
 }
 
 func TestAKnownOutcomeLeavesNoRecordSoACorrectedMessageIsSent(t *testing.T) {
-	runUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
+	story.RunUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
 		w.Script("a", world.Reply{Status: 400}, world.Reply{})
 		newestDeadLetter(w, world.Message("a"))
 		w.WantRecord("a", 0)
-		named := newestDeadLetter(w, newestDeadLetter(w, withBodyOnly("no ID")).Publishing).Publishing
+		named := newestDeadLetter(w, newestDeadLetter(w, story.WithBodyOnly("no ID")).Publishing).Publishing
 		named.MessageId = "b"
-		deliver(w, amqp.Publishing{MessageId: "a", Body: []byte("corrected")}, named)
+		story.Deliver(w, amqp.Publishing{MessageId: "a", Body: []byte("corrected")}, named)
 		w.WantRequests("a #1 400", "a #1 200", "b #1 200")
 	})
 }
 
 func TestOnlyItsDeadIDReopensAnUnknownOutcome(t *testing.T) {
-	runUnbraked(t, []string{"FORWARD_ON_UNKNOWN=deadletter", "FORWARD_TIMEOUT=5m"}, func(w *world.World, _ *world.Replica) {
+	story.RunUnbraked(t, []string{"FORWARD_ON_UNKNOWN=deadletter", "FORWARD_TIMEOUT=5m"}, func(w *world.World, _ *world.Replica) {
 		w.Script("a", world.Reply{Drop: true}, world.Reply{})
 		first := newestDeadLetter(w, world.Message("a"))
 		late := newestDeadLetter(w, world.Message("a")) // a duplicate from the publisher
-		wantAddedHeaders(w, late, amqp.Table{"reason": "unknown-outcome", "dead-id": first.Headers["x-rabbitonce-dead-id"]})
+		story.WantAddedHeaders(w, late, amqp.Table{"reason": "unknown-outcome", "dead-id": first.Headers["x-rabbitonce-dead-id"]})
 		late.Publishing.Headers["x-rabbitonce-dead-id"] = "0000000000000000"
 		newestDeadLetter(w, late.Publishing)
-		deliver(w, first.Publishing)
+		story.Deliver(w, first.Publishing)
 		time.Sleep(5 * time.Minute)
 		w.WantRequests("a #1 unanswered", "a #1 flagged 200 +5m..6m") // after the first one's deadline
 		w.WantSettled()

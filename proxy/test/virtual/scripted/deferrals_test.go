@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -23,7 +24,7 @@ func TestTheBudgetLimitsRefusalsAndStrandsNothing(t *testing.T) {
 		batches bool
 	}{
 		"plain":      {},
-		"long work":  {options: withJobs},
+		"long work":  {options: story.WithJobs},
 		"batches":    {options: world.Options{Environ: []string{"FORWARD_BATCH=10"}}, batches: true},
 		"without ID": {options: world.Options{Environ: []string{"DEDUP_ID_FROM=header:absent", "DEDUP_ON_MISSING_ID=forward"}}},
 	} {
@@ -32,8 +33,8 @@ func TestTheBudgetLimitsRefusalsAndStrandsNothing(t *testing.T) {
 			w.Handle(func(r world.Request) world.Reply {
 				count, success := 1, world.Reply{}
 				if c.batches {
-					entries := entriesOf(r)
-					count, success = len(entries), listed(entries)
+					entries := story.EntriesOf(r)
+					count, success = len(entries), story.Listed(entries)
 				}
 
 				if w.Elapsed() >= seconds*time.Second {
@@ -62,7 +63,7 @@ func TestTheBudgetLimitsRefusalsAndStrandsNothing(t *testing.T) {
 func TestJobsThatReportADeferralSpendTheBudget(t *testing.T) {
 	const messages, seconds = 60, 90
 
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Accept))
 		w.Start("first", "FORWARD_WORK_CONCURRENCY=4")
 		w.Publish(world.IDs("order", messages)...)

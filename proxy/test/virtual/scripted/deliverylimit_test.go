@@ -10,6 +10,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -22,8 +23,8 @@ func withDeliveryLimit(t *testing.T, limit int, environ []string, test func(*tes
 		t.Run(version, func(t *testing.T) {
 			options := world.Options{Environ: append(environ, "PREFETCH=40"), Broker: fakebroker.Options{Version: version}}
 			world.Run(t, options, func(t *testing.T, w *world.World) {
-				setPolicy(w, object{"delivery-limit": limit}) // which a client cannot see
-				w.Handle(world.Always(retryAfter(503, "1")))
+				story.SetPolicy(w, story.Definition{"delivery-limit": limit}) // which a client cannot see
+				w.Handle(world.Always(story.RetryAfter(503, "1")))
 				test(t, w)
 				w.WantFinished()
 			})
@@ -80,8 +81,8 @@ func TestPausesStayWithinTheDeliveryLimit(t *testing.T) {
 		r := w.Start("first")
 		for range 8 {
 			awaitHeld(w, r)
-			r.Admin(pauseAndWait)
-			r.Admin(resumeRequest)
+			r.Admin(story.PauseAndWait)
+			r.Admin(story.ResumeRequest)
 		}
 		finishDeferred(w, "a", "b", "c")
 	})
@@ -171,8 +172,8 @@ func TestCountsInAPublishersHeadersAreOnlyPassedOn(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			options := world.Options{Environ: []string{"PREFETCH=40"}, Arguments: amqp.Table{"x-queue-type": kind}}
 			world.Run(t, options, func(t *testing.T, w *world.World) {
-				setPolicy(w, object{"delivery-limit": 5})
-				w.Handle(world.Always(retryAfter(503, "1")))
+				story.SetPolicy(w, story.Definition{"delivery-limit": 5})
+				w.Handle(world.Always(story.RetryAfter(503, "1")))
 				ids := world.IDs("m", len(cases))
 				for i, c := range cases {
 					w.PublishTo(world.Queue, amqp.Publishing{MessageId: ids[i], Headers: c.headers})

@@ -10,6 +10,7 @@ import (
 	"rabbitonce/proxy/status"
 	"rabbitonce/proxy/test/kit/fakebroker"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -46,7 +47,7 @@ func TestABrokerWhoseNameHasMovedWarnsUntilTheRestart(t *testing.T) {
 	for name, options := range map[string]world.Options{
 		"defaults":               {},
 		"with DEDUP_CONSUMER":    {Environ: []string{keptConsumer}},
-		"single active consumer": withSingleActiveConsumer(),
+		"single active consumer": story.WithSingleActiveConsumer(),
 	} {
 		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {
 			r := w.Start("first")
@@ -112,7 +113,7 @@ func TestTroubleOnOneBrokerIsNotTakenForAnotherBroker(t *testing.T) {
 	for name, trouble := range map[string]func(*world.World, *world.Replica){
 		"a killed replica": func(_ *world.World, peer *world.Replica) { peer.Kill() },
 		"a paused replica": func(_ *world.World, peer *world.Replica) { peer.SetPaused(true) },
-		"a braked replica": func(w *world.World, peer *world.Replica) { breakServiceOf(w, peer.Name) },
+		"a braked replica": func(w *world.World, peer *world.Replica) { story.BreakServiceOf(w, peer.Name) },
 		"no store":         func(w *world.World, _ *world.Replica) { w.SetStoreDown(true) },
 		"no service":       func(w *world.World, _ *world.Replica) { w.SetDown(world.ServiceAddress, true) },
 		"no broker":        func(w *world.World, _ *world.Replica) { w.SetDown(world.BrokerAddress, true) },
@@ -120,7 +121,7 @@ func TestTroubleOnOneBrokerIsNotTakenForAnotherBroker(t *testing.T) {
 
 		"new connections reach a node that is cut off": func(w *world.World, _ *world.Replica) {
 			node := w.Broker.NewNode()
-			node.CutOff(partitions["follower"])
+			node.CutOff(story.Partitions["follower"])
 			w.Net.Serve(world.BrokerAddress, node.Serve)
 		},
 	} {
@@ -141,7 +142,7 @@ func TestIdleQueuesAreCountedOnOneNewConnectionAMinute(t *testing.T) {
 	settings := []string{"QUEUES=" + strings.Join(world.IDs("queue", 12), ","), "DEADLETTER_MODE=reject"} // no dead letters to count
 
 	world.Run(t, world.Options{Environ: settings}, func(_ *testing.T, w *world.World) {
-		logins := watchCountingLogins(w)
+		logins := story.WatchCountingLogins(w)
 		w.Start("first")
 		time.Sleep(45 * time.Second)
 		logins.Store(0)
@@ -152,14 +153,14 @@ func TestIdleQueuesAreCountedOnOneNewConnectionAMinute(t *testing.T) {
 }
 
 func TestARefusedCountCausesNoWarning(t *testing.T) {
-	world.Run(t, withConnectionLimit(1, world.SharedStore), func(_ *testing.T, w *world.World) {
+	world.Run(t, story.WithConnectionLimit(1, world.SharedStore), func(_ *testing.T, w *world.World) {
 		r := w.Start("first")
 		time.Sleep(5 * time.Second)
-		atStart := warningsIn(w)
+		atStart := story.WarningsIn(w)
 
 		time.Sleep(5 * time.Minute)
-		w.Want("warnings", warningsIn(w), atStart)
-		w.Want("notices", noticesFrom(r, status.SeverityInfo), "")
+		w.Want("warnings", story.WarningsIn(w), atStart)
+		w.Want("notices", story.NoticesFrom(r, status.SeverityInfo), "")
 		r.WantMetric("rabbitonce_queue_ready", 0)
 	})
 }
@@ -183,7 +184,7 @@ func TestAQuickRolloutOfAnotherIDWarnsFor15Minutes(t *testing.T) {
 }
 
 func TestIDsAreComparedWithoutACountOfTheBroker(t *testing.T) {
-	world.Run(t, withConnectionLimit(2), func(_ *testing.T, w *world.World) {
+	world.Run(t, story.WithConnectionLimit(2), func(_ *testing.T, w *world.World) {
 		first := w.Start("first")
 		second := w.Start("second", changedID)
 

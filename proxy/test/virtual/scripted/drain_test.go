@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -23,10 +24,10 @@ func TestADrainPausesAllQueuesAndWaitsForTheirRequests(t *testing.T) {
 		w.Publish("c")
 		w.PublishTo(other, world.Message("d"))
 		w.Until(time.Minute)
-		wantAnsweredAt(w, one(), "10s")
-		wantAnsweredAt(w, another(), "10s")
+		story.WantAnsweredAt(w, one(), "10s")
+		story.WantAnsweredAt(w, another(), "10s")
 		w.WantQueue(world.Queue, 1, 0)
-		r.WantAdmin(resumeRequest, http.StatusOK)
+		r.WantAdmin(story.ResumeRequest, http.StatusOK)
 		w.Until(2 * time.Minute)
 		w.Want("why it is not ready with one queue consumed", r.NotReady(), []string{})
 		r.WantAdmin("DELETE /drain", http.StatusOK)
@@ -47,7 +48,7 @@ func TestADrainWaitsForARequestWhoseSessionIsLost(t *testing.T) {
 		drained := r.AdminAsync("POST /drain")
 		w.SetDown(world.BrokerAddress, false)
 		time.Sleep(time.Minute)
-		wantAnsweredAt(w, drained(), "30s")
+		story.WantAnsweredAt(w, drained(), "30s")
 		w.WantQueue(world.Queue, 1, 0)
 		r.WantAdmin("DELETE /drain", http.StatusOK)
 		time.Sleep(time.Second)

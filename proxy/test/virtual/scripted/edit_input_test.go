@@ -12,6 +12,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -63,7 +64,7 @@ func TestEditSendsAFileFromWindowsAsTheOriginalWasEncoded(t *testing.T) {
 		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
 			deadLetterWith(w, c.contentType, c.original)
 
-			output := runWithInput(w, editFromInput, c.file, 0)
+			output := story.RunWithInput(w, editFromInput, c.file, 0)
 			time.Sleep(time.Minute)
 
 			w.Want("the body", w.Requests("a")[1].Body, c.sent)
@@ -88,7 +89,7 @@ func TestEditNamesTheEncodingThatWouldSpoilABody(t *testing.T) {
 		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
 			deadLetterWith(w, c.contentType, c.original)
 
-			must.Contain(t, runWithInput(w, editFromInput, c.file, 2), "nothing was sent", c.encoding, "save it as UTF-8")
+			must.Contain(t, story.RunWithInput(w, editFromInput, c.file, 2), "nothing was sent", c.encoding, "save it as UTF-8")
 
 			time.Sleep(time.Minute)
 			w.WantFinished("a rejected")
@@ -101,13 +102,13 @@ func TestImportReadsAnExportThatWindowsHasSaved(t *testing.T) {
 		const importInput = "dead-letters import orders -"
 		deadLetterWith(w, "", namedOrder)
 		export := w.Command("dead-letters", "export", world.Queue).Stdout
-		runWithInput(w, "dead-letters discard orders --id a --yes --no-backup", "", 0)
+		story.RunWithInput(w, "dead-letters discard orders --id a --yes --no-backup", "", 0)
 
-		must.Contain(t, runWithInput(w, importInput, inUTF16(t, unicode.LittleEndian, export), 2), "UTF-16", "imported: 0")
-		must.Contain(t, runWithInput(w, importInput, inUTF16(t, unicode.BigEndian, export), 2), "UTF-16", "imported: 0")
-		must.Contain(t, runWithInput(w, importInput, strings.ReplaceAll(export, "ü", "\xfc"), 2), "Windows-1252", "imported: 0")
+		must.Contain(t, story.RunWithInput(w, importInput, inUTF16(t, unicode.LittleEndian, export), 2), "UTF-16", "imported: 0")
+		must.Contain(t, story.RunWithInput(w, importInput, inUTF16(t, unicode.BigEndian, export), 2), "UTF-16", "imported: 0")
+		must.Contain(t, story.RunWithInput(w, importInput, strings.ReplaceAll(export, "ü", "\xfc"), 2), "Windows-1252", "imported: 0")
 
-		must.Contain(t, runWithInput(w, importInput, byteOrderMark+strings.ReplaceAll(export, "\n", "\r\n"), 0), "imported: 1")
+		must.Contain(t, story.RunWithInput(w, importInput, byteOrderMark+strings.ReplaceAll(export, "\n", "\r\n"), 0), "imported: 1")
 		w.Want("the body", w.Command("dead-letters", "show", world.Queue, "--id", "a", "--save-body", "-").Stdout, namedOrder)
 	})
 }
@@ -150,16 +151,16 @@ func TestEditAnnouncesOnlyTheIDThatItUses(t *testing.T) {
 	leaveTwin := func(w *world.World) {
 		deadLetterWith(w, "", namelessOrder)
 		first := w.Command("dead-letters", "export", world.Queue).Stdout
-		runWithInput(w, editFromInput, namedOrder, 0)
+		story.RunWithInput(w, editFromInput, namedOrder, 0)
 		time.Sleep(time.Minute)
-		runWithInput(w, "dead-letters import orders -", first, 0)
+		story.RunWithInput(w, "dead-letters import orders -", first, 0)
 	}
 
 	world.RunCase(t, "the same correction", world.Options{}, func(t *testing.T, w *world.World) {
 		leaveTwin(w)
 		must.Contain(t, w.Command("dead-letters", "show", world.Queue, "--id", "a").Stdout, "sends it under a new ID", "keeps its ID")
 
-		output := runWithInput(w, editFromInput, namedOrder, 0)
+		output := story.RunWithInput(w, editFromInput, namedOrder, 0)
 		time.Sleep(time.Minute)
 
 		must.Contain(t, output, "with the ID a\n", "skipped as a duplicate")
@@ -170,7 +171,7 @@ func TestEditAnnouncesOnlyTheIDThatItUses(t *testing.T) {
 	world.RunCase(t, "another correction", world.Options{}, func(t *testing.T, w *world.World) {
 		leaveTwin(w)
 
-		output := runWithInput(w, editFromInput, `{"name":"Ann"}`, 0)
+		output := story.RunWithInput(w, editFromInput, `{"name":"Ann"}`, 0)
 		time.Sleep(time.Minute)
 
 		must.Contain(t, output, "under a new ID, with "+w.Requests()[2].ID)
@@ -180,7 +181,7 @@ func TestEditAnnouncesOnlyTheIDThatItUses(t *testing.T) {
 	world.RunCase(t, "each with its own body", world.Options{}, func(t *testing.T, w *world.World) {
 		leaveTwin(w)
 
-		output := runWithInput(w, "dead-letters edit orders --reason rejected --keep-body --each --yes --no-backup", "", 0)
+		output := story.RunWithInput(w, "dead-letters edit orders --reason rejected --keep-body --each --yes --no-backup", "", 0)
 		time.Sleep(time.Minute)
 
 		must.Omit(t, output, "keeps its ID")
@@ -191,7 +192,7 @@ func TestEditAnnouncesOnlyTheIDThatItUses(t *testing.T) {
 	world.RunCase(t, "an ID of the operator's choice", byBody, func(t *testing.T, w *world.World) {
 		deadLetterWith(w, "", namelessOrder)
 
-		output := runWithInput(w, "dead-letters edit orders --reason missing-id --file - --no-backup", `{"id":"chosen"}`, 0)
+		output := story.RunWithInput(w, "dead-letters edit orders --reason missing-id --file - --no-backup", `{"id":"chosen"}`, 0)
 
 		must.Contain(t, output, "with the ID chosen")
 		must.Omit(t, output, "sends it under a new ID")
@@ -201,7 +202,7 @@ func TestEditAnnouncesOnlyTheIDThatItUses(t *testing.T) {
 	world.RunCase(t, "an ID of several parts", combined, func(t *testing.T, w *world.World) {
 		deadLetterWith(w, "", `{"shop":"north"}`)
 
-		output := runWithInput(w, "dead-letters edit orders --reason missing-id --keep-body --no-backup", "", 0)
+		output := story.RunWithInput(w, "dead-letters edit orders --reason missing-id --keep-body --no-backup", "", 0)
 		time.Sleep(time.Minute)
 
 		w.Want("requests", len(w.Requests()), 1)

@@ -8,6 +8,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -22,19 +23,19 @@ func TestAnEmptyBodyThatHashSkipsIsReported(t *testing.T) {
 	for _, setting := range []string{"DEDUP_ID_FROM=hash", "DEDUP_ON_MISSING_ID=hash"} {
 		world.RunCase(t, setting, world.Options{}, func(t *testing.T, w *world.World) {
 			r := w.Start("first", setting)
-			deliver(w, withBodyOnly("event"), withBodyOnly("event"), eventInHeaders("1"))
-			must.Omit(t, statusPageOf(r), headline)
+			story.Deliver(w, story.WithBodyOnly("event"), story.WithBodyOnly("event"), eventInHeaders("1"))
+			must.Omit(t, story.StatusPageOf(r), headline)
 
-			deliver(w, eventInHeaders("2"))
+			story.Deliver(w, eventInHeaders("2"))
 			time.Sleep(time.Minute)
-			w.WantText("the page", statusPageOf(r), headline, "header:event-id,hash")
+			w.WantText("the page", story.StatusPageOf(r), headline, "header:event-id,hash")
 			w.Want("requests", len(w.Requests()), 2)
 
 			r.Stop()
 			r = w.Start("second", cure)
-			deliver(w, eventInHeaders("2"), eventInHeaders("2"), eventInHeaders("3"))
+			story.Deliver(w, eventInHeaders("2"), eventInHeaders("2"), eventInHeaders("3"))
 			w.Want("requests after the remedy", len(w.Requests()), 4)
-			must.Omit(t, statusPageOf(r), headline)
+			must.Omit(t, story.StatusPageOf(r), headline)
 		})
 	}
 }
@@ -43,9 +44,9 @@ func TestABodyWithoutDataCountsAsEmpty(t *testing.T) {
 	for body, isEmpty := range map[string]bool{"{}": true, "[]": true, "null": true, "{}\n": true, "[0]": false} {
 		world.RunCase(t, body, world.Options{}, func(_ *testing.T, w *world.World) {
 			r := w.Start("first", "DEDUP_ID_FROM=hash")
-			deliver(w, withBodyOnly(body), withBodyOnly(body))
+			story.Deliver(w, story.WithBodyOnly(body), story.WithBodyOnly(body))
 
-			w.Want("a warning", strings.Contains(statusPageOf(r), "with an empty body were skipped"), isEmpty)
+			w.Want("a warning", strings.Contains(story.StatusPageOf(r), "with an empty body were skipped"), isEmpty)
 		})
 	}
 }
@@ -53,7 +54,7 @@ func TestABodyWithoutDataCountsAsEmpty(t *testing.T) {
 func TestHashIsNotAdvisedForAnEmptyBody(t *testing.T) {
 	world.RunCase(t, "no ID", world.Options{}, func(t *testing.T, w *world.World) {
 		w.Start("first")
-		deliver(w, amqp.Publishing{Headers: amqp.Table{"order": "1"}})
+		story.Deliver(w, amqp.Publishing{Headers: amqp.Table{"order": "1"}})
 		time.Sleep(time.Minute)
 
 		line := w.Logged("dead letter")[0].String()

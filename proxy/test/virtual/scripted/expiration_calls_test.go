@@ -8,6 +8,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -28,19 +29,19 @@ func TestACallThatExpiresInThePrefetchIsNotSent(t *testing.T) {
 		settings string
 		requests int
 	}{
-		"expired":       {call: expiringCall("call", replyQueue, "5000")},
-		"claimed ahead": {call: expiringCall("call", replyQueue, "5000"), settings: "FORWARD_CONCURRENCY=2"},
-		"in time":       {call: expiringCall("call", replyQueue, "30000"), requests: 1},
+		"expired":       {call: expiringCall("call", story.ReplyQueue, "5000")},
+		"claimed ahead": {call: expiringCall("call", story.ReplyQueue, "5000"), settings: "FORWARD_CONCURRENCY=2"},
+		"in time":       {call: expiringCall("call", story.ReplyQueue, "30000"), requests: 1},
 		"no caller":     {call: expiringCall("call", "", "5000"), requests: 1},
-		"no expiration": {call: expiringCall("call", replyQueue, ""), requests: 1},
-		"ordered":       {call: expiringCall("call", replyQueue, "5000"), settings: "ORDERING=key:header:customer", requests: 1},
+		"no expiration": {call: expiringCall("call", story.ReplyQueue, ""), requests: 1},
+		"ordered":       {call: expiringCall("call", story.ReplyQueue, "5000"), settings: "ORDERING=key:header:customer", requests: 1},
 	} {
 		world.RunCase(t, name, oneAtATime, func(_ *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Reply{Delay: 10 * time.Second}))
 			r := w.Start("first", strings.Fields(c.settings)...)
 			time.Sleep(time.Minute)
 
-			publishThenWait(w, time.Second, "slow-1", "slow-2")
+			story.PublishThenWait(w, time.Second, "slow-1", "slow-2")
 			w.PublishTo(world.Queue, c.call)
 			time.Sleep(time.Minute)
 
@@ -60,9 +61,9 @@ func TestACallWhoseWorkMayHaveBegunDoesNotExpire(t *testing.T) {
 		w.Script("call", world.Reply{Status: 500, Delay: 10 * time.Second}, world.Reply{})
 		w.Script("slow", world.Reply{Delay: 50 * time.Second})
 		w.Start("first")
-		w.PublishTo(world.Queue, expiringCall("call", replyQueue, "5000"))
+		w.PublishTo(world.Queue, expiringCall("call", story.ReplyQueue, "5000"))
 		time.Sleep(3 * time.Second)
-		publishThenWait(w, 3*time.Minute, "slow")
+		story.PublishThenWait(w, 3*time.Minute, "slow")
 
 		w.WantRecord("call", dedup.StateDone)
 		w.WantLogged(0, callExpired)
@@ -72,15 +73,15 @@ func TestACallWhoseWorkMayHaveBegunDoesNotExpire(t *testing.T) {
 		w.Script("call", world.Reply{Hang: true}, world.Reply{})
 		w.Script("slow", world.Reply{Delay: 20 * time.Second})
 		first := w.Start("first")
-		w.PublishTo(world.Queue, expiringCall("call", replyQueue, "5000"))
+		w.PublishTo(world.Queue, expiringCall("call", story.ReplyQueue, "5000"))
 		time.Sleep(10 * time.Second)
 		first.Kill()
 
 		w.Start("second")
 		time.Sleep(3 * time.Minute)
 		w.WantRecord("call", dedup.StateProcessing)
-		publishThenWait(w, time.Second, "slow")
-		w.PublishTo(world.Queue, expiringCall("call", replyQueue, "5000"))
+		story.PublishThenWait(w, time.Second, "slow")
+		w.PublishTo(world.Queue, expiringCall("call", story.ReplyQueue, "5000"))
 		time.Sleep(time.Minute)
 
 		w.WantRecord("call", dedup.StateDone)

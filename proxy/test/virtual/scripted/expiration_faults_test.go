@@ -10,6 +10,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -52,7 +53,7 @@ func resetAtFirstPublish(w *world.World, delay time.Duration) {
 func beginExpiringWork(w *world.World, settings ...string) *world.Replica {
 	w.Script("a", world.Reply{Status: 500, Delay: 5 * time.Second}, world.Reply{})
 	r := w.Start("first", settings...)
-	publishExpiring(w, "a", "2000")
+	story.PublishExpiring(w, "a", "2000")
 	w.Until(3 * time.Second)
 	return r
 }
@@ -62,23 +63,23 @@ func TestBackupFollowsAMoveThatTimesOut(t *testing.T) {
 		resetAtFirstPublish(w, 5*time.Second)
 		beginExpiringWork(w).Stop()
 
-		w.Want("backups", idsInQueue(w, world.DeadLetterQueue), []string{"a"})
+		w.Want("backups", story.IDsInQueue(w, world.DeadLetterQueue), []string{"a"})
 	})
 }
 
 func TestBackupFollowsAMoveOnANewConnection(t *testing.T) {
 	for _, confirm := range []time.Duration{10 * time.Millisecond, 1500 * time.Millisecond} {
-		var confirms confirmDelay
-		options := confirms.options()
+		var confirms story.ConfirmDelay
+		options := confirms.Options()
 		options.Arguments = amqp.Table{"x-message-ttl": int64(2000)}
 
 		world.RunCase(t, confirm.String(), options, func(_ *testing.T, w *world.World) {
 			r := beginExpiringWork(w)
-			confirms.set(confirm)
-			cutFromBroker(w, r.Name)
+			confirms.Set(confirm)
+			story.CutFromBroker(w, r.Name)
 			r.Stop()
 
-			w.Want("backups", idsInQueue(w, world.DeadLetterQueue), []string{"a"})
+			w.Want("backups", story.IDsInQueue(w, world.DeadLetterQueue), []string{"a"})
 		})
 	}
 }
@@ -90,7 +91,7 @@ func TestBackupOfOrderedWorkOutlivesABrokenConnection(t *testing.T) {
 		w.Net.Legs(r.Name, world.BrokerAddress)[0].Cut()
 		w.Until(time.Minute)
 
-		w.Want("backups", idsInQueue(w, world.DeadLetterQueue), []string{"a"})
+		w.Want("backups", story.IDsInQueue(w, world.DeadLetterQueue), []string{"a"})
 	})
 }
 
@@ -109,17 +110,17 @@ func TestMoveAtShutdownOutlivesABrokenConnection(t *testing.T) {
 }
 
 func TestAnUnconfirmedMoveLeavesAShutdownTimeForTheBackup(t *testing.T) {
-	var confirms confirmDelay
-	options := confirms.options()
+	var confirms story.ConfirmDelay
+	options := confirms.Options()
 	options.Arguments = amqp.Table{"x-message-ttl": int64(2000)}
 
 	world.Run(t, options, func(_ *testing.T, w *world.World) {
 		r := beginExpiringWork(w, "SHUTDOWN_GRACE=6s")
-		confirms.set(time.Minute)
+		confirms.Set(time.Minute)
 		w.Until(5100 * time.Millisecond) // the move has begun
-		confirms.set(1500 * time.Millisecond)
+		confirms.Set(1500 * time.Millisecond)
 		r.Stop()
 
-		w.Want("backups", idsInQueue(w, world.DeadLetterQueue), []string{"a"})
+		w.Want("backups", story.IDsInQueue(w, world.DeadLetterQueue), []string{"a"})
 	})
 }

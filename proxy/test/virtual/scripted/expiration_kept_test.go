@@ -8,6 +8,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/deadletters/redrive"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -40,9 +41,9 @@ func pausedInAnAlarm(w *world.World, r *world.Replica) func() {
 // copiesAreRefused also cuts the connection. The dead-letter queue stays full.
 func copiesAreRefused(w *world.World, r *world.Replica) func() {
 	w.Broker.Delete("orders.wait.5s")
-	end := spoilWaitQueue(w, "orders.wait.5s")
-	blockDeadLetterQueue(w)
-	cutFromBroker(w, r.Name)
+	end := story.SpoilWaitQueue(w, "orders.wait.5s")
+	story.BlockDeadLetterQueue(w)
+	story.CutFromBroker(w, r.Name)
 	return end
 }
 
@@ -103,7 +104,7 @@ func TestKeptCopyIsReportedWhenTheGraceEnds(t *testing.T) {
 		world.RunCase(t, name, world.Options{}, func(_ *testing.T, w *world.World) {
 			w.Script("a", first)
 			r := w.Start("first", "SHUTDOWN_GRACE=25s")
-			publishExpiring(w, "a", "2000")
+			story.PublishExpiring(w, "a", "2000")
 			w.Until(3 * time.Second)
 			w.Broker.SetAlarm(true)
 
@@ -118,7 +119,7 @@ func TestKeptCopyDoesNotOutliveTheRecordOfASuccess(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Status: 500, Delay: 5 * time.Second}, world.Reply{})
 		r := w.Start("first")
-		publishExpiring(w, "a", anHourInMillis)
+		story.PublishExpiring(w, "a", anHourInMillis)
 		w.Until(3 * time.Second)
 
 		copiesAreRefused(w, r)
@@ -135,7 +136,7 @@ func TestLateCopyDoesNotRestartADeadLetter(t *testing.T) {
 	world.Run(t, options, func(_ *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Status: 500, Delay: 5 * time.Second}, world.Reply{Status: 422}, world.Reply{})
 		r := w.Start("first")
-		publishExpiring(w, "a", anHourInMillis)
+		story.PublishExpiring(w, "a", anHourInMillis)
 		w.Until(3 * time.Second)
 
 		end := brokerRestarts(w, r)
@@ -145,7 +146,7 @@ func TestLateCopyDoesNotRestartADeadLetter(t *testing.T) {
 		w.WantRequests("a #1 500", "a #2 422")
 		w.WantDeadLetters("a rejected", "a rejected")
 
-		wantPutBack(w, 2, redrive.Options{})
+		story.WantPutBack(w, 2, redrive.Options{})
 		time.Sleep(time.Minute)
 		w.WantRequests("a #1 500", "a #2 422", "a #1 200")
 		w.WantDeadLetters()
@@ -165,7 +166,7 @@ func TestRejectedCopyThatComesBackIsNoLateCopy(t *testing.T) {
 		})
 		w.Script("a", world.Reply{Status: 500}, world.Reply{Status: 422}, world.Reply{})
 		w.Start("first")
-		publishExpiring(w, "a", anHourInMillis)
+		story.PublishExpiring(w, "a", anHourInMillis)
 		time.Sleep(time.Minute)
 
 		w.WantRequests("a #1 500", "a #2 422", "a #1 200")
@@ -175,18 +176,18 @@ func TestRejectedCopyThatComesBackIsNoLateCopy(t *testing.T) {
 func TestKeptCopiesStopTheQueueOnlyAtAFullBudget(t *testing.T) {
 	for name, c := range map[string]struct{ size, requestsMeanwhile int }{
 		"room": {size: 100, requestsMeanwhile: 1},
-		"full": {size: 2 * block, requestsMeanwhile: 0},
+		"full": {size: 2 * story.Block, requestsMeanwhile: 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			world.RunSerially(t, world.Options{}, func(_ *testing.T, w *world.World) {
 				w.Script("a", world.Reply{Status: 500, Delay: 5 * time.Second}, world.Reply{})
-				r := startWithRoom(w, 8)
+				r := story.StartWithRoom(w, 8)
 				w.PublishTo(world.Queue, amqp.Publishing{MessageId: "a", Expiration: "2000", Body: make([]byte, c.size)})
 				w.Until(3 * time.Second)
 
 				end := copiesAreRefused(w, r)
 				time.Sleep(time.Minute)
-				cutFromBroker(w, r.Name)
+				story.CutFromBroker(w, r.Name)
 				w.Publish("b")
 				time.Sleep(10 * time.Second)
 				w.Want("requests for b", len(w.Requests("b")), c.requestsMeanwhile)
@@ -209,12 +210,12 @@ func TestKeptCopyThatNoQueueCanTakeIsGivenUp(t *testing.T) {
 	world.RunSerially(t, options, func(_ *testing.T, w *world.World) {
 		w.Broker.DeclareExchange("unbound", "direct")
 		w.Script("a", world.Reply{Status: 500, Delay: 5 * time.Second})
-		r := startWithRoom(w, 8)
+		r := story.StartWithRoom(w, 8)
 		w.PublishTo(world.Queue, amqp.Publishing{
 			MessageId:  "a",
 			Expiration: "2000",
 			Headers:    amqp.Table{"padding": make([]byte, broker.DefaultFrameSize-300)},
-			Body:       make([]byte, 2*block),
+			Body:       make([]byte, 2*story.Block),
 		})
 		w.Until(3 * time.Second)
 

@@ -8,14 +8,9 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/deadletters/redrive"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
-
-func publishExpiring(w *world.World, id, expiration string) {
-	m := world.Message(id)
-	m.Expiration = expiration
-	w.PublishTo(world.Queue, m)
-}
 
 // The broker deletes a message that returns to it after its expiration, which is 2 s here. The first replica is disturbed at 2.5 s.
 func TestBegunWorkDoesNotExpire(t *testing.T) {
@@ -28,7 +23,7 @@ func TestBegunWorkDoesNotExpire(t *testing.T) {
 		"paused in the wait":     {fail, func(_ *world.World, r *world.Replica) { r.SetPaused(true) }},
 		"killed in the wait":     {fail, func(_ *world.World, r *world.Replica) { r.Kill() }},
 		"stopped in the request": {world.Reply{Hang: true}, terminate},
-		"cut off in the request": {world.Reply{Status: 500, Delay: 4 * time.Second}, func(w *world.World, r *world.Replica) { cutFromBroker(w, r.Name) }},
+		"cut off in the request": {world.Reply{Status: 500, Delay: 4 * time.Second}, func(w *world.World, r *world.Replica) { story.CutFromBroker(w, r.Name) }},
 		"by the queue's TTL":     {fail, terminate},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -39,7 +34,7 @@ func TestBegunWorkDoesNotExpire(t *testing.T) {
 			world.Run(t, options, func(t *testing.T, w *world.World) {
 				w.Script("a", c.first, world.Reply{})
 				first := w.Start("first")
-				publishExpiring(w, "a", expiration)
+				story.PublishExpiring(w, "a", expiration)
 				w.Until(2500 * time.Millisecond)
 				c.disturb(w, first)
 				w.Start("second")
@@ -58,13 +53,13 @@ func TestOrderedWorkThatMayExpireLeavesADeadLetter(t *testing.T) {
 		world.RunCase(t, expiration, world.Options{Environ: []string{"ORDERING=queue", "RETRY_BACKOFF=10s"}}, func(t *testing.T, w *world.World) {
 			w.Script("a", world.Reply{Status: 500}, world.Reply{})
 			first := w.Start("first")
-			publishExpiring(w, "a", expiration)
+			story.PublishExpiring(w, "a", expiration)
 			w.Until(3 * time.Second)
 			first.Stop()
 			w.Publish("b")
 			w.Start("second")
 			w.Until(time.Minute)
-			wantPutBack(w, 1, redrive.Options{})
+			story.WantPutBack(w, 1, redrive.Options{})
 			time.Sleep(time.Second)
 			var got []string
 			for _, r := range w.Requests()[1:] {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -189,16 +190,16 @@ func TestALookupDecidesAboutAFalseSuccess(t *testing.T) {
 
 func TestAnErrorIsAValidReply(t *testing.T) {
 	runUnderBothPolicies(t, []string{"REPLY_TO=replies.*"}, func(_ *testing.T, w *world.World) {
-		startReplying(w)
+		story.StartReplying(w)
 		w.Handle(world.Always(outOfStock))
 		w.Script("call with a page", maintenancePage)
 
-		callWith(w, replyQueue, "call", "call with a page")
+		story.CallWith(w, story.ReplyQueue, "call", "call with a page")
 		w.Publish("no call")
 		time.Sleep(10 * time.Minute)
 
-		w.Want("answered calls", answeredCalls(w), []string{"call"})
-		w.Want("the reply", string(w.Broker.Messages(replyQueue)[0].Body), outOfStock.Body)
+		w.Want("answered calls", story.AnsweredCalls(w), []string{"call"})
+		w.Want("the reply", string(w.Broker.Messages(story.ReplyQueue)[0].Body), outOfStock.Body)
 		w.Want("requests", len(w.Requests()), 3)
 		w.WantDeadLetters("call with a page unknown-outcome", "no call unknown-outcome")
 	})

@@ -8,6 +8,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -109,12 +110,12 @@ func TestADoubtfulReplacementOfTheKeyIsReported(t *testing.T) {
 
 		s.send("order.invoiced", orderEvent("A-3", ""))
 		s.WantLogged(1, copiesHeaders, "level=WARN")
-		must.Contain(s.t, statusPageOf(r), copiesHeaders)
+		must.Contain(s.t, story.StatusPageOf(r), copiesHeaders)
 		must.Contain(s.t, s.Command("check").Stdout, copiesHeaders)
 
 		time.Sleep(16 * time.Minute)
 		s.send("order.invoiced", orderEvent("A-4", ""))
-		must.Omit(s.t, statusPageOf(r), copiesHeaders)
+		must.Omit(s.t, story.StatusPageOf(r), copiesHeaders)
 	})
 }
 

@@ -2,7 +2,6 @@ package scripted
 
 import (
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -10,24 +9,17 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
 // markOfOrder1 is what the command in docs/5-reference/templates.md prints, after "ro".
 const markOfOrder1 = "roceec7931b113039f84b69bc9"
 
-func seeOther(location string) world.Reply {
-	return world.Reply{Status: http.StatusSeeOther, Header: http.Header{"Location": {location}}}
-}
-
-func firstDeadLetterHeaders(w *world.World) string {
-	return fmt.Sprint(w.Broker.Messages(world.DeadLetterQueue)[0].Headers)
-}
-
 func TestATemplateBuildsTheRequestOrDeadLettersTheMessageUnsent(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Start("first", "FORWARD_BODY=form:title={json:/title}&from={queue}&ref={mark}", "FORWARD_HEADERS=X-Ref: {mark}")
-		deliver(w,
+		story.Deliver(w,
 			amqp.Publishing{MessageId: "order-1", ContentType: "application/json", Body: []byte(`{"title":"a & b"}`)},
 			amqp.Publishing{MessageId: "amqp-1.0", Body: []byte("\x00\x53\x77\xa1\x0b" + `{"title":7}`)},
 			amqp.Publishing{MessageId: "untitled", Body: []byte(`{}`)},
@@ -39,7 +31,7 @@ func TestATemplateBuildsTheRequestOrDeadLettersTheMessageUnsent(t *testing.T) {
 
 		w.Want("requests", len(w.Requests()), 2)
 		w.WantDeadLetters("untitled rejected")
-		must.Contain(t, firstDeadLetterHeaders(w), "{json:/title}: the message has no such value")
+		must.Contain(t, story.FirstDeadLetterHeaders(w), "{json:/title}: the message has no such value")
 	})
 }
 
@@ -58,10 +50,10 @@ func TestADeadLetterKeepsWhatTheApplicationAnswered(t *testing.T) {
 		reason, cause string
 		logged        bool
 	}{
-		"a redirect":            {"", seeOther("/ticket/15"), 0, "attempts-exhausted", "redirect to /ticket/15", true},
+		"a redirect":            {"", story.SeeOther("/ticket/15"), 0, "attempts-exhausted", "redirect to /ticket/15", true},
 		"a page":                {"FORWARD_STATUS_DONE=303", page, 0, "unknown-outcome", "New: No summary", false},
 		"a rejected page":       {form + "FORWARD_STATUS_REJECT=200", page, 0, "rejected", "New: No summary", true},
-		"a login":               {form, seeOther("/login?next=/ticket/"), 0, "unknown-outcome", "redirect to /login", true},
+		"a login":               {form, story.SeeOther("/login?next=/ticket/"), 0, "unknown-outcome", "redirect to /login", true},
 		"an echo":               {form, echo, 0, "rejected", "bad: token=***", true},
 		"after the last lookup": {form + lookup, page, 404, "attempts-exhausted", "New: No summary", true},
 		"after unclear lookups": {form + lookup + "RETRY_MAX_AGE=30m", page, 409, "unknown-outcome", "New: No summary", true},
@@ -78,9 +70,9 @@ func TestADeadLetterKeepsWhatTheApplicationAnswered(t *testing.T) {
 			}
 
 			w.WantDeadLetters("a " + c.reason)
-			must.Contain(t, firstDeadLetterHeaders(w), "x-rabbitonce-response:"+c.cause)
+			must.Contain(t, story.FirstDeadLetterHeaders(w), "x-rabbitonce-response:"+c.cause)
 			w.Want("the cause is logged", strings.Contains(fmt.Sprint(w.Logged("dead letter")), c.cause), c.logged)
-			must.Omit(t, firstDeadLetterHeaders(w)+fmt.Sprint(w.Logs()), "hunter2", "parked-answer")
+			must.Omit(t, story.FirstDeadLetterHeaders(w)+fmt.Sprint(w.Logs()), "hunter2", "parked-answer")
 			for _, request := range w.Requests() {
 				must.Omit(t, strings.ToLower(fmt.Sprint(request.Header)), "parked-answer")
 			}
@@ -94,14 +86,14 @@ func TestAnExpiredLoginHoldsTheQueueAndLosesNothing(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		ids := world.IDs("m", 20)
-		w.Handle(world.Always(seeOther("/login?next=/ticket/")))
-		w.HandleGet(world.Always(seeOther("/login")))
+		w.Handle(world.Always(story.SeeOther("/login?next=/ticket/")))
+		w.HandleGet(world.Always(story.SeeOther("/login")))
 		w.Publish(ids...)
 		time.Sleep(10 * time.Minute)
 		refused := len(w.Requests())
 		w.Want("most messages wait unsent", refused < len(ids)/2, true)
 
-		w.Handle(world.Always(seeOther("/ticket/1")))
+		w.Handle(world.Always(story.SeeOther("/ticket/1")))
 		w.HandleGet(world.Always(world.Reply{}))
 		time.Sleep(10 * time.Minute)
 		w.Want("requests after the login", len(w.Requests())-refused, len(ids))

@@ -5,14 +5,15 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/dedup"
-	"rabbitonce/proxy/test/kit/world"
-
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"rabbitonce/dedup"
+	"rabbitonce/proxy/test/kit/story"
+	"rabbitonce/proxy/test/kit/world"
 )
 
 func TestAnErrorPageIsShownByItsTitle(t *testing.T) {
-	runUnbraked(t, nil, func(w *world.World, r *world.Replica) {
+	story.RunUnbraked(t, nil, func(w *world.World, r *world.Replica) {
 		for i, c := range [][2]string{
 			{"<html>\r\n<head><title>413 Request Entity Too Large</title></head>\r\n<body>", "413 Request Entity Too Large"},
 			{"\n<!doctype html>\n<html lang=\"en\">\n<head>\n  <title>KeyError\n          at /a&#x27;s</title>\n<style>", "KeyError at /a's"},
@@ -21,7 +22,7 @@ func TestAnErrorPageIsShownByItsTitle(t *testing.T) {
 			{"<error>no such order</error>\n", "<error>no such order</error>"},
 		} {
 			w.Script(fmt.Sprint("m", i), world.Reply{Status: 422, Body: c[0]})
-			deliver(w, world.Message(fmt.Sprint("m", i)))
+			story.Deliver(w, world.Message(fmt.Sprint("m", i)))
 			r.WantAdmin("GET /queues/orders/messages", 200, `"response": "`+c[1]+`"`)
 		}
 	})
@@ -44,7 +45,7 @@ func TestARefusedHostNameIsAmongTheHints(t *testing.T) {
 			w.WantText("the log", fmt.Sprint(w.Logs()), "ALLOWED_HOSTS", "set Host in FORWARD_HEADERS")
 			first.Stop()
 			w.Start("second", "FORWARD_HEADERS=Host: shop.example.com")
-			deliver(w, world.Message("after"))
+			story.Deliver(w, world.Message("after"))
 			w.WantRecord("after", dedup.StateDone)
 		})
 	}
@@ -57,29 +58,29 @@ func TestASkippedDeferralOfRebusIsPointedOut(t *testing.T) {
 	}
 	run := func(w *world.World) {
 		for _, m := range []amqp.Publishing{{MessageId: "a"}, {MessageId: "a"}, deferred("1"), deferred("2"), deferred("2")} {
-			deliver(w, m)
+			story.Deliver(w, m)
 		}
 	}
 	t.Run("by default", func(t *testing.T) {
-		runUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
+		story.RunUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
 			run(w)
 			w.WantLogged(1, warning, "level=WARN", "id=a")
 			w.WantText("the hint", fmt.Sprint(w.Logged(warning)), remedy)
 		})
 	})
 	t.Run("after the remedy", func(t *testing.T) {
-		runUnbraked(t, []string{remedy}, func(w *world.World, _ *world.Replica) {
+		story.RunUnbraked(t, []string{remedy}, func(w *world.World, _ *world.Replica) {
 			run(w)
-			wantKeys(w, "a", "a+1", "a+2")
+			story.WantKeys(w, "a", "a+1", "a+2")
 			w.WantLogged(0, warning)
 		})
 	})
 }
 
 func TestTheLogNamesADeadLetterAsTheNextStep(t *testing.T) {
-	runUnbraked(t, []string{"FORWARD_ON_UNKNOWN=deadletter"}, func(w *world.World, _ *world.Replica) {
+	story.RunUnbraked(t, []string{"FORWARD_ON_UNKNOWN=deadletter"}, func(w *world.World, _ *world.Replica) {
 		w.Script("a", world.Reply{Drop: true})
-		deliver(w, world.Message("a"))
+		story.Deliver(w, world.Message("a"))
 		w.WantLogged(1, "the outcome of a request is unknown", "next=dead-letter")
 	})
 }
@@ -96,7 +97,7 @@ func TestAWholeEnvelopeOfMassTransitIsPointedOut(t *testing.T) {
 		world.RunCase(t, setting, world.Options{}, func(_ *testing.T, w *world.World) {
 			r := w.Start("first", setting)
 			for _, id := range []string{"a", "b"} {
-				deliver(w, amqp.Publishing{MessageId: id, ContentType: envelopeType, Body: []byte(`{"message": {"amount": 1}}`)})
+				story.Deliver(w, amqp.Publishing{MessageId: id, ContentType: envelopeType, Body: []byte(`{"message": {"amount": 1}}`)})
 			}
 
 			w.WantLogged(warnings, "MassTransit's envelope is sent whole")
@@ -111,7 +112,7 @@ func TestAServiceThatFailsItsHealthCheckIsCalledUnhealthy(t *testing.T) {
 
 	world.Run(t, options, func(_ *testing.T, w *world.World) {
 		running := w.Start("running")
-		deliver(w, world.Message("before"))
+		story.Deliver(w, world.Message("before"))
 
 		w.Handle(func(world.Request) world.Reply { return world.Reply{Status: 500} })
 		w.HandleGet(func(world.Request) world.Reply { return world.Reply{Status: 503} })

@@ -14,37 +14,13 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
-
-// runUnbraked starts a replica whose brake is off, so that messages may fail before any succeeds.
-func runUnbraked(t *testing.T, settings []string, test func(*world.World, *world.Replica)) {
-	t.Helper()
-	world.Run(t, world.Options{Environ: append([]string{"FORWARD_BRAKE_AFTER=0"}, settings...)}, func(_ *testing.T, w *world.World) {
-		test(w, w.Start("first"))
-	})
-}
-
-// deliver publishes messages, and waits for a minute.
-func deliver(w *world.World, messages ...amqp.Publishing) {
-	w.PublishTo(world.Queue, messages...)
-	time.Sleep(time.Minute)
-}
-
-// wantKeys wants the Idempotency-Key of every POST, in any order.
-func wantKeys(w *world.World, want ...string) {
-	var got []string
-	for _, r := range w.Requests() {
-		got = append(got, r.ID)
-	}
-	w.Want("keys", slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want)))
-}
 
 func withIDHeader(value any) amqp.Publishing {
 	return amqp.Publishing{Headers: amqp.Table{"x-id": value}}
 }
-
-func withBodyOnly(body string) amqp.Publishing { return amqp.Publishing{Body: []byte(body)} }
 
 // oddIDs are IDs that are all different, byte for byte, and that something on the way could take for one another, cut
 // or refuse. All are valid UTF-8.
@@ -71,7 +47,7 @@ func TestIDsAreByteExact(t *testing.T) {
 		},
 	} {
 		t.Run(from, func(t *testing.T) {
-			runUnbraked(t, []string{"DEDUP_ID_FROM=" + from}, func(w *world.World, r *world.Replica) {
+			story.RunUnbraked(t, []string{"DEDUP_ID_FROM=" + from}, func(w *world.World, r *world.Replica) {
 				var want, got []string
 				for _, id := range oddIDs() {
 					if len(id) > 255 && !strings.Contains(from, ":") { // more than a property can hold
@@ -100,7 +76,7 @@ func TestWhichMessagesAreDuplicates(t *testing.T) {
 	full := amqp.Publishing{
 		MessageId: "m", CorrelationId: "c", Type: "t", Headers: amqp.Table{"x-message-id": "x", "X-Other": int64(12)}, Body: []byte(`{"lines": [{"id": 1}, {"id": 22}]}`),
 	}
-	row := func(n int) amqp.Publishing { return withBodyOnly(fmt.Sprintf(`{"file":"bin.3","row":%d}`, n)) }
+	row := func(n int) amqp.Publishing { return story.WithBodyOnly(fmt.Sprintf(`{"file":"bin.3","row":%d}`, n)) }
 	for name, c := range map[string]struct {
 		from     string
 		messages all
@@ -111,15 +87,15 @@ func TestWhichMessagesAreDuplicates(t *testing.T) {
 		"other properties":   {"", all{full, {MessageId: "m", Body: full.Body}}, []string{"m"}},
 		"not UTF-8":          {"header:x-id", all{withIDHeader([]byte{0xff, 0xfe}), withIDHeader("\xff\xfd"), withIDHeader("caf\xe9"), withIDHeader("caf\xe8")}, []string{"%FF%FE", "%FF%FD", "caf%E9", "caf%E8"}},
 		"a number as text":   {"header:x-id", all{withIDHeader(int64(-7)), withIDHeader("-7")}, []string{"-7"}},
-		"large numbers":      {"json:/id", all{withBodyOnly(`{"id": 9007199254740993}`), withBodyOnly(`{"id": 9007199254740992}`)}, []string{"9007199254740993", "9007199254740992"}},
-		"a byte order mark":  {"json:/id", all{withBodyOnly("\ufeff" + `{"id":"a"}`)}, []string{"a"}},
+		"large numbers":      {"json:/id", all{story.WithBodyOnly(`{"id": 9007199254740993}`), story.WithBodyOnly(`{"id": 9007199254740992}`)}, []string{"9007199254740993", "9007199254740992"}},
+		"a byte order mark":  {"json:/id", all{story.WithBodyOnly("\ufeff" + `{"id":"a"}`)}, []string{"a"}},
 		"several places":     {"json:/file+json:/row", all{row(0), row(1)}, []string{"bin.3+0", "bin.3+1"}},
-		"sources stay apart": {"message-id,correlation-id,header:x-id,json:/id", all{{MessageId: "a"}, {CorrelationId: "a"}, withIDHeader("a"), withBodyOnly(`{"id": "a"}`), {MessageId: "a", CorrelationId: "b"}}, []string{"a", "a", "a", "a"}},
+		"sources stay apart": {"message-id,correlation-id,header:x-id,json:/id", all{{MessageId: "a"}, {CorrelationId: "a"}, withIDHeader("a"), story.WithBodyOnly(`{"id": "a"}`), {MessageId: "a", CorrelationId: "b"}}, []string{"a", "a", "a", "a"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			runUnbraked(t, []string{"DEDUP_ID_FROM=" + c.from}, func(w *world.World, _ *world.Replica) {
-				deliver(w, append(c.messages, c.messages...)...)
-				wantKeys(w, c.keys...)
+			story.RunUnbraked(t, []string{"DEDUP_ID_FROM=" + c.from}, func(w *world.World, _ *world.Replica) {
+				story.Deliver(w, append(c.messages, c.messages...)...)
+				story.WantKeys(w, c.keys...)
 				w.WantFinished()
 			})
 		})
@@ -127,23 +103,23 @@ func TestWhichMessagesAreDuplicates(t *testing.T) {
 }
 
 func TestAHashCoversRouteTypeAndBody(t *testing.T) {
-	runUnbraked(t, []string{"DEDUP_ID_FROM=hash"}, func(w *world.World, r *world.Replica) {
+	story.RunUnbraked(t, []string{"DEDUP_ID_FROM=hash"}, func(w *world.World, r *world.Replica) {
 		w.Broker.DeclareExchange("shop", "fanout")
 		w.Broker.Bind("shop", "", world.Queue)
-		w.Broker.Send("shop", world.Queue, withBodyOnly("one"))
-		w.Broker.Send("shop", "another key", withBodyOnly("one"))
-		deliver(w, withBodyOnly("one"), withBodyOnly("two"), amqp.Publishing{Body: []byte("one"), Type: "t"}, amqp.Publishing{Body: []byte("one"), MessageId: "a copy"})
+		w.Broker.Send("shop", world.Queue, story.WithBodyOnly("one"))
+		w.Broker.Send("shop", "another key", story.WithBodyOnly("one"))
+		story.Deliver(w, story.WithBodyOnly("one"), story.WithBodyOnly("two"), amqp.Publishing{Body: []byte("one"), Type: "t"}, amqp.Publishing{Body: []byte("one"), MessageId: "a copy"})
 		r.WantMetric(`rabbitonce_deliveries_total{outcome="done"}`, 5)
 		r.WantMetric(`rabbitonce_deliveries_total{outcome="duplicate"}`, 1)
 	})
 }
 
 func TestProcessesWithOneConsumerNameShareRecords(t *testing.T) {
-	runUnbraked(t, []string{"DEDUP_CONSUMER=bill:ing%"}, func(w *world.World, r *world.Replica) {
+	story.RunUnbraked(t, []string{"DEDUP_CONSUMER=bill:ing%"}, func(w *world.World, r *world.Replica) {
 		w.Declare("mirror", nil)
 		w.Start("second", "QUEUES=mirror")
 		w.PublishTo("mirror", world.Message("a"))
-		deliver(w, world.Message("a"))
+		story.Deliver(w, world.Message("a"))
 		r.WantAdmin("GET /queues/orders/messages/a", http.StatusOK, `"key": "rabbitonce:bill%3Aing%25:a"`)
 		w.WantOnce("a")
 		w.WantSettled()
@@ -152,12 +128,12 @@ func TestProcessesWithOneConsumerNameShareRecords(t *testing.T) {
 
 func TestQueuesOfOneNameInTwoVirtualHostsKeepSeparateRecords(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
-		editFrames(w, func(f clientFrame) []byte { // connection.open: the broker has only the virtual host /
+		story.EditFrames(w, func(f story.ClientFrame) []byte { // connection.open: the broker has only the virtual host /
 			return bytes.Replace(f, []byte("\x00\x0a\x00\x28\x01b"), []byte("\x00\x0a\x00\x28\x01/"), 1)
 		})
 		for name, vhost := range map[string]string{"first": "", "second": "b"} {
 			r := w.Start(name, "RABBITMQ_URL=amqp://guest:guest@"+world.BrokerAddress+"/"+vhost)
-			deliver(w, world.Message("a"), world.Message("a"))
+			story.Deliver(w, world.Message("a"), world.Message("a"))
 			r.Stop()
 		}
 		w.WantOnce("a", "a")
@@ -168,15 +144,15 @@ func TestQueuesOfOneNameInTwoVirtualHostsKeepSeparateRecords(t *testing.T) {
 func TestAnotherBodyUnderOneIDIsAConflict(t *testing.T) {
 	original, other := world.Message("a"), amqp.Publishing{MessageId: "a", Body: []byte("another")}
 	t.Run("by default", func(t *testing.T) {
-		runUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
+		story.RunUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
 			w.Start("second") // knows the original only from the store
 			w.Script("a", world.Reply{Delay: 10 * time.Second})
 			w.Publish("a")
 			time.Sleep(time.Second)
-			deliver(w, other, other, original)
+			story.Deliver(w, other, other, original)
 			w.WantDeadLetters("a conflict", "a conflict")
 			record, dead := w.Record("a"), w.Broker.Messages(world.DeadLetterQueue)[0]
-			deliver(w, other, original, dead.Publishing)
+			story.Deliver(w, other, original, dead.Publishing)
 			w.WantDeadLetters(slices.Repeat([]string{"a conflict"}, 4)...)
 			w.Want("the record", w.Record("a"), record)
 			w.Want("bodies", []string{w.Requests()[0].Body, string(dead.Body)}, []string{"body of a", "another"})
@@ -185,8 +161,8 @@ func TestAnotherBodyUnderOneIDIsAConflict(t *testing.T) {
 		})
 	})
 	t.Run("as a duplicate", func(t *testing.T) {
-		runUnbraked(t, []string{"DEDUP_ON_CONFLICT=duplicate"}, func(w *world.World, _ *world.Replica) {
-			deliver(w, original, other)
+		story.RunUnbraked(t, []string{"DEDUP_ON_CONFLICT=duplicate"}, func(w *world.World, _ *world.Replica) {
+			story.Deliver(w, original, other)
 			w.WantOnce("a")
 			w.WantFinished()
 		})

@@ -12,6 +12,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/testseed"
 	"rabbitonce/proxy/test/kit/world"
 )
@@ -126,7 +127,7 @@ func (f *jobFleet) run() {
 	for _, request := range w.Requests() {
 		w.Want("the request", request.String(), request.ID+" #1 202")
 	}
-	wantJobsSettled(w)
+	story.WantJobsSettled(w)
 }
 
 func (f *jobFleet) isBusy() bool {

@@ -6,11 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
 func TestRefusedReportsAreLoggedAndCounted(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Handle(world.AcceptFirst)
 		r := w.Start("first")
 		w.Publish("a", "b")
@@ -35,12 +36,12 @@ func TestRefusedReportsAreLoggedAndCounted(t *testing.T) {
 			r.WantMetric(`rabbitonce_reports_refused_total{cause="`+cause+`"}`, 1)
 		}
 		time.Sleep(time.Minute)
-		wantJobsSettled(w)
+		story.WantJobsSettled(w)
 	})
 }
 
 func TestAnAnswerThatContradictsItsReportIsWarnedOf(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		const warning = "the service reported one outcome and answered another"
 		other := w.Start("other")
 		other.SetPaused(true)

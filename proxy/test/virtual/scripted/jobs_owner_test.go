@@ -9,6 +9,7 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/deadletters/letter"
 	"rabbitonce/proxy/deadletters/redrive"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -19,7 +20,7 @@ const (
 )
 
 func TestOnlyTheOwnerCountsAJob(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Accept))
 		owner := w.Start("owner", "FORWARD_WORK_CONCURRENCY=1")
 		w.Publish("a")
@@ -41,7 +42,7 @@ func TestOnlyTheOwnerCountsAJob(t *testing.T) {
 }
 
 func TestFailedJobsBrakeOnlyTheirOwner(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		const braked = `rabbitonce_queue_paused{why="brake"}`
 		w.Handle(world.Always(world.Accept))
 		owner := w.Start("owner", "FORWARD_BRAKE_AFTER=3")
@@ -68,7 +69,7 @@ func TestLimitAndDrainHoldAcrossRestarts(t *testing.T) {
 		"stopped":                  {world.Accept, func(r *world.Replica) { r.Stop() }},
 		"killed before the answer": {world.Reply{Hang: true}, (*world.Replica).Kill},
 	} {
-		world.RunCase(t, name, withJobs, func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, story.WithJobs, func(t *testing.T, w *world.World) {
 			w.Handle(world.Always(c.reply))
 			r := w.Start("first", "FORWARD_WORK_CONCURRENCY=2")
 			w.Publish(world.IDs("job", 6)...)
@@ -97,7 +98,7 @@ func TestLimitAndDrainHoldAcrossRestarts(t *testing.T) {
 }
 
 func TestNoJobStartsBeforeTheEarlierOnesAreKnown(t *testing.T) {
-	world.Run(t, withOneJobSlot, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithOneJobSlot, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Accept))
 		r := w.Start("first")
 		w.Publish("a", "b")
@@ -115,7 +116,7 @@ func TestNoJobStartsBeforeTheEarlierOnesAreKnown(t *testing.T) {
 
 // As after a reboot. The dead jobs say nothing about the service that runs now, so they do not turn the brake on.
 func TestJobsThatDiedWithTheirSidecarFreeTheirSlotsAfterTheSilence(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		settings := []string{"FORWARD_WORK_CONCURRENCY=4", "FORWARD_BRAKE_AFTER=3"}
 		w.Handle(world.Always(world.Accept))
 		r := w.Start("first", settings...)
@@ -133,7 +134,7 @@ func TestJobsThatDiedWithTheirSidecarFreeTheirSlotsAfterTheSilence(t *testing.T)
 
 // As when a container is created anew, or a replica is removed while the service goes on.
 func TestOneReplicaStandsInForAnOwnerThatIsGone(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Accept))
 		owner := w.Start("owner")
 		w.Publish("a")
@@ -166,7 +167,7 @@ func TestOneReplicaStandsInForAnOwnerThatIsGone(t *testing.T) {
 }
 
 func TestReplicasWithOneNameAreWarnedOf(t *testing.T) {
-	world.Run(t, withOneJobSlot, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithOneJobSlot, func(t *testing.T, w *world.World) {
 		const warning = "another replica has the same host name and SIDECAR_ADDR"
 		w.Handle(world.Always(world.Accept))
 		onHost := func(cfg *config.Config) { cfg.Hostname = "host" }
@@ -199,7 +200,7 @@ func TestASilentJobIsAnnouncedOnce(t *testing.T) {
 		"looked up":                      {[]string{"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=" + world.LookupURL}, true},
 		"taken from an owner that lives": {nil, false},
 	} {
-		world.RunCase(t, name, withJobs, func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, story.WithJobs, func(t *testing.T, w *world.World) {
 			w.Handle(world.AcceptFirst)
 			owner := w.Start("owner", c.settings...)
 			w.Publish("a")
@@ -218,7 +219,7 @@ func TestASilentJobIsAnnouncedOnce(t *testing.T) {
 
 // Each replica reads the record every ten seconds, and the other's dead letter is settled long before.
 func TestARejectedJobIsNotStartedAgainByACopy(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Accept))
 		w.Start("first")
 		w.Start("second")
@@ -228,12 +229,12 @@ func TestARejectedJobIsNotStartedAgainByACopy(t *testing.T) {
 		w.Job("a", 1).WantReport("reject", 204)
 		w.Until(20 * time.Minute)
 		w.WantRequests("a #1 202")
-		wantJobsSettled(w, "a rejected", "a rejected", "a rejected", "a rejected")
+		story.WantJobsSettled(w, "a rejected", "a rejected", "a rejected", "a rejected")
 	})
 }
 
 func TestARejectedJobRunsAgainWhenAsked(t *testing.T) {
-	world.Run(t, withOneJobSlot, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithOneJobSlot, func(t *testing.T, w *world.World) {
 		w.Handle(world.AcceptFirst)
 		w.Start("first")
 		for _, id := range []string{"redriven", "repeated", "corrected"} {
@@ -243,7 +244,7 @@ func TestARejectedJobRunsAgainWhenAsked(t *testing.T) {
 		}
 		w.Publish("long") // the others wait for its slot
 		long := w.Job("long", 1)
-		wantPutBack(w, 1, redrive.Options{Selector: letter.Selector{IDs: []string{"redriven"}}})
+		story.WantPutBack(w, 1, redrive.Options{Selector: letter.Selector{IDs: []string{"redriven"}}})
 		corrected := world.Message("corrected")
 		corrected.Body = []byte("another body")
 		w.PublishTo(world.Queue, world.Message("repeated"), corrected)

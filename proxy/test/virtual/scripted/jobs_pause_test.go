@@ -12,11 +12,12 @@ import (
 	"rabbitonce/proxy/pipeline/replicas"
 	"rabbitonce/proxy/test/kit/fakebroker"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
 func TestJobsReportWhileAllReplicasArePaused(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Script("done", world.Accept)
 		w.Script("failed", world.Accept, world.Reply{})
 		w.Start("first")
@@ -37,13 +38,13 @@ func TestJobsReportWhileAllReplicasArePaused(t *testing.T) {
 
 		w.Until(5 * time.Minute)
 		w.WantRequests("done #1 202", "failed #1 202", "failed #2 200")
-		wantJobsSettled(w)
+		story.WantJobsSettled(w)
 	})
 }
 
 // The replica dies before its row shows the job, and the job need not report for longer than such a row lives.
 func TestAllReplicasAreAwaitedForAJobThatBeganJustBeforeAKill(t *testing.T) {
-	runWithOperator(t, world.Options{Environ: []string{"FORWARD_WORK_MAX=1h", "FORWARD_SILENCE=30m"}}, func(w allReplicas) {
+	story.RunWithOperator(t, world.Options{Environ: []string{"FORWARD_WORK_MAX=1h", "FORWARD_SILENCE=30m"}}, func(w story.AllReplicas) {
 		w.Handle(world.AcceptFirst)
 		first := w.Start("first")
 		time.Sleep(5 * time.Second)
@@ -53,7 +54,7 @@ func TestAllReplicasAreAwaitedForAJobThatBeganJustBeforeAKill(t *testing.T) {
 
 		w.Start("second")
 		time.Sleep(12 * time.Minute)
-		w.pauseFails(replicas.PauseOptions{Wait: true, Timeout: 2 * time.Minute}, "1 job(s) running")
+		w.PauseFails(replicas.PauseOptions{Wait: true, Timeout: 2 * time.Minute}, "1 job(s) running")
 	})
 }
 
@@ -70,12 +71,12 @@ func TestThreeReplicasShareLongWorkUnderRandomPauses(t *testing.T) {
 		}
 
 		t.Run(fmt.Sprint("seed ", seed, " on ", version), func(t *testing.T) {
-			runWithOperator(t, options, func(w allReplicas) {
-				fleet := newJobFleet(w.t, w.World, seed)
+			story.RunWithOperator(t, options, func(w story.AllReplicas) {
+				fleet := newJobFleet(w.T, w.World, seed)
 
 				var pausing sync.WaitGroup
 				defer pausing.Wait()
-				pausing.Go(func() { fleet.pauseAtRandom(w.operator, seed) })
+				pausing.Go(func() { fleet.pauseAtRandom(w.Operator, seed) })
 
 				fleet.run()
 			})

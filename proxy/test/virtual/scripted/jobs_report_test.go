@@ -1,40 +1,23 @@
 package scripted
 
 import (
-	"fmt"
 	"path"
 	"strings"
 	"testing"
 	"time"
 
 	"rabbitonce/proxy/deadletters/redrive"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
-// withJobs has the default times: a job that never reports falls silent after silentAt, and records are polled every 10 s.
-var withJobs = world.Options{Environ: []string{world.LongWork, "FORWARD_CONCURRENCY=8", "FORWARD_BRAKE_AFTER=0", "LOG_LEVEL=debug"}}
-
-const (
-	workQueue = world.Queue + ".work"
-	silentAt  = 6*time.Minute + time.Second // FORWARD_TIMEOUT, FORWARD_SILENCE and the slack of a claim
-)
-
-// wantJobsSettled wants all queues empty, these dead letters, and no job's secret in the log.
-func wantJobsSettled(w *world.World, deadLetters ...string) {
-	w.WantFinished(deadLetters...)
-	log := fmt.Sprint(w.Logs())
-	for _, r := range w.Requests() {
-		if url := r.Header.Get("Delivery-Report"); url != "" {
-			w.Want("the log shows the report URL of "+r.ID, strings.Contains(log, path.Base(url)), false)
-		}
-	}
-}
+const silentAt = 6*time.Minute + time.Second // FORWARD_TIMEOUT, FORWARD_SILENCE and the slack of a claim
 
 // Each message is named after the report of its first job. No delivery acts on a record until the reports are sent twice, except
 // in the first case.
 func TestJobReportsDecide(t *testing.T) {
 	for _, when := range []string{"in time", "before the answer", "after the silence"} {
-		world.RunCase(t, when, withJobs, func(t *testing.T, w *world.World) {
+		world.RunCase(t, when, story.WithJobs, func(t *testing.T, w *world.World) {
 			again := map[string]int{"working": 204, "done": 204, "reject": 204, "fail": 410, "defer": 410}
 			accept := world.Accept
 			if when == "before the answer" {
@@ -49,7 +32,7 @@ func TestJobReportsDecide(t *testing.T) {
 			switch when {
 			case "in time":
 				r.WantMetric(`rabbitonce_jobs`, 5)
-				w.WantQueue(workQueue, 0, 5)
+				w.WantQueue(story.WorkQueue, 0, 5)
 			case "after the silence":
 				r.SetPaused(true)
 				w.Until(silentAt + 10*time.Second)
@@ -75,7 +58,7 @@ func TestJobReportsDecide(t *testing.T) {
 			for _, zero := range []string{`rabbitonce_jobs`, `rabbitonce_lease_lost_total`, `rabbitonce_duplicates_total{kind="dead"}`} {
 				r.WantMetric(zero, 0)
 			}
-			wantJobsSettled(w, "reject rejected")
+			story.WantJobsSettled(w, "reject rejected")
 			url := w.Job("reject", 1).URL
 			secret := path.Base(url)
 			for _, m := range w.Broker.Messages(world.DeadLetterQueue) {
@@ -86,7 +69,7 @@ func TestJobReportsDecide(t *testing.T) {
 }
 
 func TestJobReportsToAnotherReplica(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Accept))
 		other := w.Start("other")
 		other.SetPaused(true)
@@ -100,12 +83,12 @@ func TestJobReportsToAnotherReplica(t *testing.T) {
 		w.WantRequests("a #1 202 @0s", "b #1 202 @13s")
 		r.WantMetric(`rabbitonce_deliveries_total{outcome="done"}`, 2)
 		other.WantMetric(`rabbitonce_reports_total{report="done",status="204"}`, 2)
-		wantJobsSettled(w)
+		story.WantJobsSettled(w)
 	})
 }
 
 func TestSilentJobCanReportOnlySuccessBesideItsRepeat(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Accept))
 		first := w.Start("first")
 		w.Publish("a")
@@ -122,7 +105,7 @@ func TestSilentJobCanReportOnlySuccessBesideItsRepeat(t *testing.T) {
 		time.Sleep(time.Second)
 		w.WantRequests("a #1 202", "a #2 flagged 202 +6m1s")
 		r.WantMetric(`rabbitonce_deliveries_total{outcome="done"}`, 1)
-		wantJobsSettled(w)
+		story.WantJobsSettled(w)
 	})
 }
 
@@ -132,7 +115,7 @@ func TestLateSuccessOfAJobSparesItsRedrive(t *testing.T) {
 		"too old":      {"FORWARD_WORK_MAX=5m", "RETRY_MAX_AGE=6m"},
 		"last attempt": {"RETRY_MAX_ATTEMPTS=1"},
 	} {
-		world.RunCase(t, name, withJobs, func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, story.WithJobs, func(t *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Accept))
 			r := w.Start("first", settings...)
 			w.Publish("a")
@@ -144,17 +127,17 @@ func TestLateSuccessOfAJobSparesItsRedrive(t *testing.T) {
 				w.Job("a", 1).WantReport(word, 410)
 			}
 			w.Job("a", 1).WantReport("done", 204)
-			wantPutBack(w, 1, redrive.Options{})
+			story.WantPutBack(w, 1, redrive.Options{})
 			time.Sleep(time.Second)
 			r.WantMetric(`rabbitonce_deliveries_total{outcome="duplicate"}`, 1)
 			w.WantRequests("a #1 202")
-			wantJobsSettled(w)
+			story.WantJobsSettled(w)
 		})
 	}
 }
 
 func TestJobsCountFailuresButNotDeferrals(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Status: 202})
 		w.Start("first", "FORWARD_STATUS_ACCEPTED=202", "RETRY_MAX_ATTEMPTS=2", "RETRY_BACKOFF=30s")
 		w.Publish("a")
@@ -165,13 +148,13 @@ func TestJobsCountFailuresButNotDeferrals(t *testing.T) {
 		w.Job("a", 3).WantReport("fail", 204)
 		time.Sleep(5 * time.Second)
 		w.WantRequests("a #1 202", "a #2 202 +100s..120s", "a #3 202 +24s..30s")
-		wantJobsSettled(w, "a attempts-exhausted")
+		story.WantJobsSettled(w, "a attempts-exhausted")
 	})
 }
 
 // The message outlasts the broker's consumer timeout of 30 minutes as well.
 func TestJobThatKeepsReportingEndsAtWorkMax(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Handle(world.AcceptFirst)
 		r := w.Start("first", "FORWARD_WORK_MAX=1h")
 		w.Publish("a")
@@ -185,18 +168,18 @@ func TestJobThatKeepsReportingEndsAtWorkMax(t *testing.T) {
 		w.WantRequests("a #1 202", "a #2 flagged 200 @65m")
 		r.WantMetric(`rabbitonce_deliveries_total{outcome="parked"}`, 7)
 		r.WantMetric(`rabbitonce_deliveries_total{outcome="returned"}`, 0)
-		wantJobsSettled(w)
+		story.WantJobsSettled(w)
 	})
 }
 
 // Nothing could ever report on a request without a claim.
 func TestJobsAreAcceptedOnlyWhereOffered(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Status: 202}))
 		w.Start("first", "FORWARD_STATUS_ACCEPTED=202", "DEDUP_ON_MISSING_ID=forward", "FORWARD_ON_UNKNOWN=deadletter")
 		w.Publish("")
 		w.Until(5 * time.Second)
 		w.Want("Delivery-Report", w.Job("", 1).URL, "")
-		wantJobsSettled(w, "unknown-outcome")
+		story.WantJobsSettled(w, "unknown-outcome")
 	})
 }

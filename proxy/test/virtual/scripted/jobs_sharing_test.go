@@ -7,6 +7,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -14,7 +15,7 @@ const returnedDeliveries = `rabbitonce_deliveries_total{outcome="returned"}`
 
 // A delivery limit of 0 drops a message at its first return.
 func TestAnIdleReplicaGetsWaitingWork(t *testing.T) {
-	options := withOneJobSlot
+	options := story.WithOneJobSlot
 	options.Arguments = amqp.Table{"x-delivery-limit": int64(0)}
 	world.Run(t, options, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Accept))
@@ -37,12 +38,12 @@ func TestAnIdleReplicaGetsWaitingWork(t *testing.T) {
 		time.Sleep(11 * time.Second)
 		w.Want("returns", busy.Metric(returnedDeliveries)+joined.Metric(returnedDeliveries), 0.0)
 		w.Want("requests", len(w.Requests()), 7)
-		wantJobsSettled(w)
+		story.WantJobsSettled(w)
 	})
 }
 
 func TestAJobThatEndsAtAnotherReplicaHoldsUpNeitherSlotNorDrain(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Accept))
 		owner := w.Start("owner", "FORWARD_WORK_CONCURRENCY=2")
 		w.Publish("a", "b")
@@ -70,7 +71,7 @@ func TestWaitingWorkStaysUnlessAnotherReplicaCanStartIt(t *testing.T) {
 		"without its service": {nil, func(w *world.World, _ *world.Replica) { w.SetDown("other:8080", true) }},
 		"standing by":         {amqp.Table{"x-single-active-consumer": true}, func(*world.World, *world.Replica) {}},
 	} {
-		options := withOneJobSlot
+		options := story.WithOneJobSlot
 		options.Arguments = c.arguments
 		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Accept))
@@ -81,7 +82,7 @@ func TestWaitingWorkStaysUnlessAnotherReplicaCanStartIt(t *testing.T) {
 			c.prepare(w, w.Start("other", "FORWARD_URL=http://other:8080/"))
 			w.Until(5 * time.Minute)
 			w.Want("jobs", len(w.Requests()), 1)
-			busy.WantMetric(movedToWaitQueues, 1)
+			busy.WantMetric(story.MovedToWaitQueues, 1)
 		})
 	}
 }
@@ -91,7 +92,7 @@ func TestARetryIsNotHiddenBehindOtherMessagesOfTheWorkQueue(t *testing.T) {
 		duplicates int
 		want       string
 	}{"a few": {9, "0.8s..1s"}, "more than its prefetch": {150, "0.8s..30s"}} {
-		world.RunCase(t, name, withJobs, func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, story.WithJobs, func(t *testing.T, w *world.World) {
 			w.Handle(world.AcceptFirst)
 			w.Start("first", "FORWARD_WORK_CONCURRENCY=2", "LOG_LEVEL=info")
 			w.Publish(slices.Repeat([]string{"running"}, 1+c.duplicates)...)
@@ -104,29 +105,11 @@ func TestARetryIsNotHiddenBehindOtherMessagesOfTheWorkQueue(t *testing.T) {
 	}
 }
 
-func TestARetryIsNotHiddenBehindJobsThatWaitForTheTable(t *testing.T) {
-	world.Run(t, withTable, func(t *testing.T, w *world.World) {
-		w.Handle(world.AcceptFirst)
-		w.Start("first", world.LongWork, "FORWARD_WORK_CONCURRENCY=2")
-		for _, id := range world.IDs("open", 4) {
-			w.Table.Begin(id)
-			w.Publish(id)
-		}
-		w.Until(15 * time.Minute)
-		w.Publish("fails")
-		job := w.Job("fails", 1)
-		time.Sleep(30 * time.Second)
-		job.WantReport("fail", 204)
-		failed := time.Now()
-		w.WantDuration("the retry", w.AwaitRequest("fails", 2).At.Sub(failed), "0.8s..1s")
-	})
-}
-
 // A service with long work defers a request without Delivery-Report, as the manual says.
 func TestMessagesThatCannotBecomeJobsDoNotStallTheQueue(t *testing.T) {
 	for _, setting := range []string{"DEDUP_ON_MISSING_ID=forward", "DEDUP_MODE=observe"} {
 		world.RunCase(t, setting, world.Options{}, func(t *testing.T, w *world.World) {
-			w.Script("", deferredBy(600))
+			w.Script("", story.DeferredBy(600))
 			w.Start("first", world.LongWork, setting, "PREFETCH=16", "RETRY_MAX_AGE=13h")
 			w.Until(time.Second)
 			w.Publish(append(make([]string, 16), "a")...)

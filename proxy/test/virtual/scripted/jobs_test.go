@@ -9,6 +9,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/broker/republish"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -22,7 +23,7 @@ func TestJobSurvivesARestart(t *testing.T) {
 		"in the source queue": {world.Accept, time.Second, "202"},
 		"in the work queue":   {world.Accept, time.Minute, "202"},
 	} {
-		world.RunCase(t, name, withJobs, func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, story.WithJobs, func(t *testing.T, w *world.World) {
 			w.Script("a", c.reply, world.Reply{})
 			killed := w.Start("killed")
 			w.Publish("a")
@@ -36,13 +37,13 @@ func TestJobSurvivesARestart(t *testing.T) {
 			w.Job("a", 1).Via(r).WantReport("fail", 204) // the retry shows that the message still exists
 			time.Sleep(2 * time.Second)
 			w.WantRequests("a #1 "+c.answer, "a #2 200 @10m0.8s..10m1s")
-			wantJobsSettled(w)
+			story.WantJobsSettled(w)
 		})
 	}
 }
 
 func TestJobsSurviveALostAnswer(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		replies := map[string]world.Reply{"closed": {Drop: true}, "timeout": {Hang: true}, "502": {Status: 502}, "504": {Status: 504}}
 		r := w.Start("first", "FORWARD_ON_UNKNOWN=deadletter")
 		for id, reply := range replies {
@@ -58,12 +59,12 @@ func TestJobsSurviveALostAnswer(t *testing.T) {
 		time.Sleep(time.Second)
 		w.WantRequests("closed #1 unanswered", "timeout #1 unanswered", "502 #1 502", "504 #1 504")
 		r.WantMetric(`rabbitonce_deliveries_total{outcome="done"}`, 4)
-		wantJobsSettled(w)
+		story.WantJobsSettled(w)
 	})
 }
 
 func TestJobsSurviveAStoreOutageUnlessTheirRecordIsLost(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Handle(world.AcceptFirst)
 		r := w.Start("first")
 		w.Publish("kept", "lost")
@@ -77,12 +78,12 @@ func TestJobsSurviveAStoreOutageUnlessTheirRecordIsLost(t *testing.T) {
 		r.WantAdmin("DELETE /queues/orders/messages/lost?force=true", 200)
 		w.Until(10 * time.Minute)
 		w.WantRequests("kept #1 202", "lost #1 202", "lost #2 flagged 200 @9m1s")
-		wantJobsSettled(w)
+		story.WantJobsSettled(w)
 	})
 }
 
 func TestJobOfAStoppedServiceFreesItsSlotAndIsRepeatedAfterItsSilence(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Script("a", world.Accept, world.Reply{})
 		r := w.Start("first")
 		w.Publish("a")
@@ -91,18 +92,18 @@ func TestJobOfAStoppedServiceFreesItsSlotAndIsRepeatedAfterItsSilence(t *testing
 		w.Publish("b") // finds the service unreachable
 		w.Until(2 * time.Minute)
 		r.WantMetric(`rabbitonce_job_seconds_count{outcome="lost"}`, 1)
-		w.WantQueue(workQueue, 1, 0) // for a replica that can repeat it
+		w.WantQueue(story.WorkQueue, 1, 0) // for a replica that can repeat it
 		w.SetDown(world.ServiceAddress, false)
 		w.Until(7 * time.Minute)
 		w.WantRequests("a #1 202", "a #2 flagged 200 @6m1s", "b #1 200 @2m..2m6s")
-		wantJobsSettled(w)
+		story.WantJobsSettled(w)
 	})
 }
 
 // A lookup must not wait for the slot of the job that it asks about, and the job keeps that slot while the service says 409.
 func TestSilentJobIsLookedUp(t *testing.T) {
 	for last, want := range map[int]string{200: "[a #1 202]", 404: "[a #1 202 a #2 200]", 409: "[a #1 202]"} {
-		world.RunCase(t, fmt.Sprint(last), withJobs, func(t *testing.T, w *world.World) {
+		world.RunCase(t, fmt.Sprint(last), story.WithJobs, func(t *testing.T, w *world.World) {
 			w.Script("a", world.Accept, world.Reply{})
 			w.ScriptLookup("a", world.Reply{Status: 409})
 			w.Start("first", "FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL="+world.LookupURL, "FORWARD_WORK_CONCURRENCY=1", "RETRY_BACKOFF=30s")
@@ -118,13 +119,13 @@ func TestSilentJobIsLookedUp(t *testing.T) {
 			}
 			w.Until(17 * time.Minute)
 			w.Want("requests", fmt.Sprint(w.Requests("a"), w.Requests("b")), want+" [b #1 200]")
-			wantJobsSettled(w)
+			story.WantJobsSettled(w)
 		})
 	}
 }
 
 func TestJobReportsDuringTheLastLookup(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Script("a", world.Accept)
 		w.ScriptLookup("a", world.Reply{Status: 409, Delay: 3 * time.Second})
 		w.Start("first", "FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL="+world.LookupURL, "FORWARD_WORK_MAX=5m", "RETRY_MAX_AGE=6m")
@@ -132,20 +133,20 @@ func TestJobReportsDuringTheLastLookup(t *testing.T) {
 		w.Until(silentAt + time.Second)
 		w.Job("a", 1).WantReport("fail", 503)
 		time.Sleep(10 * time.Second)
-		wantJobsSettled(w, "a unknown-outcome")
+		story.WantJobsSettled(w, "a unknown-outcome")
 		w.Job("a", 1).WantReport("done", 204)
 	})
 }
 
 func TestJobsFillTheirSlotsAndNoMore(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Accept))
 		r := w.Start("first", "FORWARD_WORK_CONCURRENCY=300", "LOG_LEVEL=info")
 		all := world.IDs("job", 301)
 		w.Publish(all...)
 		w.Until(time.Minute)
 		r.WantMetric(`rabbitonce_jobs`, 300)
-		w.WantQueue(workQueue, 0, 300)
+		w.WantQueue(story.WorkQueue, 0, 300)
 		for _, request := range w.Requests() {
 			w.JobOf(request).WantReport("done", 204)
 		}
@@ -154,13 +155,13 @@ func TestJobsFillTheirSlotsAndNoMore(t *testing.T) {
 		time.Sleep(time.Second)
 		w.Want("requests", len(w.Requests()), len(all))
 		r.WantMetric(`rabbitonce_deliveries_total{outcome="done"}`, 301)
-		wantJobsSettled(w)
+		story.WantJobsSettled(w)
 	})
 }
 
 // Behind a backlog, the record of the success could expire before the job's message or its duplicate is settled.
 func TestJobDoesNotQueueBehindTheBacklog(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Script("a", world.Accept)
 		w.Handle(world.Always(world.Reply{Delay: 30 * time.Second}))
 		r := w.Start("first", "FORWARD_WORK_CONCURRENCY=1", "PREFETCH=2", "FORWARD_CONCURRENCY=2")
@@ -174,12 +175,12 @@ func TestJobDoesNotQueueBehindTheBacklog(t *testing.T) {
 		r.WantMetric(`rabbitonce_deliveries_total{outcome="duplicate"}`, 1)
 		w.Until(12 * time.Minute)
 		w.Want("requests", len(w.Requests()), 21)
-		wantJobsSettled(w)
+		story.WantJobsSettled(w)
 	})
 }
 
 func TestJobHoldsUpADrainButNotAPause(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Script("a", world.Accept)
 		r := w.Start("first")
 		w.Publish("a")
@@ -205,7 +206,7 @@ func TestJobHoldsUpADrainButNotAPause(t *testing.T) {
 }
 
 func TestShutdownWaitsForRequestsButNotForJobs(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Handle(world.AcceptFirst)
 		w.Script("request", world.Reply{Delay: 20 * time.Second})
 		removed := w.Start("removed", "RETRY_HOLD=5m", "RETRY_MAX_ATTEMPTS=1")
@@ -213,19 +214,19 @@ func TestShutdownWaitsForRequestsButNotForJobs(t *testing.T) {
 		w.Until(5 * time.Second)
 		removed.Terminate()
 		w.Until(10 * time.Second)
-		w.WantQueue(workQueue, 2, 0) // not requeued behind a backlog
+		w.WantQueue(story.WorkQueue, 2, 0) // not requeued behind a backlog
 		w.Job("deferred", 1).WantReport("defer", 204)
 		w.WantDuration("the exit", removed.Wait(), "20s")
 		r := w.Start("second", "RETRY_MAX_ATTEMPTS=1")
 		w.Job("running", 1).Via(r).WantReport("done", 204)
 		time.Sleep(5 * time.Second)
 		w.WantRequests("request #1 200", "running #1 202", "deferred #1 202", "deferred #2 200 @20s..21.1s")
-		wantJobsSettled(w)
+		story.WantJobsSettled(w)
 	})
 }
 
 func TestJobsCountTowardsTheBrake(t *testing.T) {
-	world.Run(t, withJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		const braked = `rabbitonce_queue_paused{why="brake"}`
 		w.Handle(world.Always(world.Accept))
 		r := w.Start("first", "FORWARD_BRAKE_AFTER=3")
@@ -240,13 +241,11 @@ func TestJobsCountTowardsTheBrake(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		r.WantMetric(braked, 1)
 		w.WantQueue(world.DeadLetterQueue, 5, 0)
-		w.WantText("the page", statusPageOf(r), "reports that its jobs do not succeed")
+		w.WantText("the page", story.StatusPageOf(r), "reports that its jobs do not succeed")
 		w.Job(all[0], 1).WantReport("done", 204)
 		r.WantMetric(braked, 0)
 	})
 }
-
-var withOneJobSlot = world.Options{Environ: []string{world.LongWork, "FORWARD_WORK_CONCURRENCY=1", "FORWARD_SILENCE=1h"}}
 
 // putIntoWorkQueue publishes the copy of a message that follows the job of this attempt; 0 is a duplicate.
 func putIntoWorkQueue(w *world.World, id string, attempt int64) {
@@ -256,7 +255,7 @@ func putIntoWorkQueue(w *world.World, id string, attempt int64) {
 }
 
 func TestALongWaitForAJobSlotEndsInAnotherQueue(t *testing.T) {
-	world.Run(t, withOneJobSlot, func(_ *testing.T, w *world.World) {
+	world.Run(t, story.WithOneJobSlot, func(_ *testing.T, w *world.World) {
 		w.Script("running", world.Accept)
 		r := w.Start("first")
 		w.Publish("running")
@@ -264,17 +263,17 @@ func TestALongWaitForAJobSlotEndsInAnotherQueue(t *testing.T) {
 		w.Publish("new")
 		putIntoWorkQueue(w, "copy", 0)
 		w.Until(11*time.Minute - time.Second)
-		before := r.Metric(movedToWaitQueues)
+		before := r.Metric(story.MovedToWaitQueues)
 		w.Until(11*time.Minute + 5*time.Second)
-		r.WantMetric(movedToWaitQueues, before+2)
-		w.Want("the wait queue", idsInQueue(w, "orders.wait.30s"), []string{"new"})
-		w.Want("the work queue", slices.Sorted(slices.Values(idsInQueue(w, "orders.work"))), []string{"copy", "running"})
+		r.WantMetric(story.MovedToWaitQueues, before+2)
+		w.Want("the wait queue", story.IDsInQueue(w, "orders.wait.30s"), []string{"new"})
+		w.Want("the work queue", slices.Sorted(slices.Values(story.IDsInQueue(w, "orders.work"))), []string{"copy", "running"})
 	})
 }
 
 func TestRetriesLeaveRoomInTheWorkQueue(t *testing.T) {
-	world.Run(t, withOneJobSlot, func(_ *testing.T, w *world.World) {
-		w.Script("a", deferredBy(3600))
+	world.Run(t, story.WithOneJobSlot, func(_ *testing.T, w *world.World) {
+		w.Script("a", story.DeferredBy(3600))
 		w.Start("first")
 		w.Publish("a")
 		w.Until(10 * time.Second)

@@ -15,12 +15,9 @@ import (
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/deadletters/redrive"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
-
-func jqMessage(id, body string) amqp.Publishing {
-	return amqp.Publishing{MessageId: id, Body: []byte(body)}
-}
 
 func jsonStringOf(size int) string { return `"` + strings.Repeat("x", size-2) + `"` }
 
@@ -29,10 +26,10 @@ func TestAProgramGetsTheMessageAndItsProperties(t *testing.T) {
 		w.Start("first", "FORWARD_HEADERS=X-Hash: {hash}",
 			"FORWARD_BODY=jq:[.n, $mark, $id, $queue, $routing_key, $type, $message_id, $correlation_id, $headers, $hash]")
 
-		message := jqMessage("order-1", `{"n":1.50}`)
+		message := story.MessageWithBody("order-1", `{"n":1.50}`)
 		message.Type = "placed"
 		message.Headers = amqp.Table{"bytes": []byte("eu"), "number": int64(7), "raw": "\xff"}
-		deliver(w, message, message)
+		story.Deliver(w, message, message)
 
 		w.WantOnce("order-1")
 		request := w.Requests()[0]
@@ -63,36 +60,14 @@ func TestAMessageThatAProgramCannotUseIsDeadLetteredUnsent(t *testing.T) {
 	} {
 		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
 			w.Start("first", "FORWARD_BODY="+c.program)
-			deliver(w, jqMessage("bad", c.message), jqMessage("good", "1"))
+			story.Deliver(w, story.MessageWithBody("bad", c.message), story.MessageWithBody("good", "1"))
 
 			w.WantRequests("good #1 200")
 			w.WantFinished("bad rejected")
 			w.Want("the dead letter's body", string(w.Broker.Messages(world.DeadLetterQueue)[0].Body), c.message)
-			must.Contain(t, firstDeadLetterHeaders(w), c.cause)
+			must.Contain(t, story.FirstDeadLetterHeaders(w), c.cause)
 			must.Contain(t, fmt.Sprint(w.Logged("dead letter")), c.cause)
 			must.Omit(t, fmt.Sprint(w.Logs()), "private")
-		})
-	}
-}
-
-func TestABodyMustHaveTheMarkOnlyIfTheSearchDependsOnIt(t *testing.T) {
-	const notInHeader = "FORWARD_HEADERS=X-Ref: {id}"
-
-	for name, c := range map[string]struct {
-		settings    []string
-		deadLetters []string
-	}{
-		"only in the body": {[]string{notInHeader}, []string{"without rejected"}},
-		"in a header":      {},
-		"in the URL":       {settings: []string{notInHeader, "FORWARD_URL=http://" + world.ServiceAddress + "/?ref={mark}"}},
-		"a search by ID":   {settings: searchingByID},
-	} {
-		runSearch(t, name, func(w *world.World, _ *searchApp) {
-			w.Start("first", append([]string{"FORWARD_BODY=jq:[if . then $mark else $mark[:20] end]"}, c.settings...)...)
-			deliver(w, jqMessage("with", "true"), jqMessage("without", "false"))
-
-			w.Want("requests", len(w.Requests()), 2-len(c.deadLetters))
-			w.WantDeadLetters(c.deadLetters...)
 		})
 	}
 }
@@ -104,7 +79,7 @@ func TestAProgramBuildsTheSameBodyAfterACrashARetryAndARedrive(t *testing.T) {
 		w.Script("a", world.Reply{Hang: true}, world.Reply{Status: 500}, world.Reply{Status: 422}, world.Reply{})
 		first := w.Start("first")
 
-		message := jqMessage("a", "1")
+		message := story.MessageWithBody("a", "1")
 		message.Headers = amqp.Table{"tenant": "eu", "traceparent": "00-1", "x-last-death-queue": "q", "x-shovelled": "s"}
 		w.PublishTo(world.Queue, message)
 		time.Sleep(time.Second)
@@ -135,9 +110,9 @@ func TestALargeMessageWaitsForItsTurnWithoutUsingAnAttempt(t *testing.T) {
 			time.Sleep(time.Minute)
 			must.Succeed(t, other.BeginTurn(t.Context(), large, 0))
 
-			w.PublishTo(world.Queue, jqMessage("large", jsonStringOf(large)))
+			w.PublishTo(world.Queue, story.MessageWithBody("large", jsonStringOf(large)))
 			time.Sleep(21 * time.Second)
-			w.PublishTo(world.Queue, jqMessage("small", jsonStringOf(large-1)))
+			w.PublishTo(world.Queue, story.MessageWithBody("small", jsonStringOf(large-1)))
 			time.Sleep(time.Second)
 			w.WantRequests("small #1 200")
 			r.WantMetric(`rabbitonce_request_seconds_count{outcome="unreachable",queue="orders"}`, 4)
@@ -180,12 +155,12 @@ func TestAProgramThatRunsOutOfSecondsIsRetried(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		startStarved(w, 1)
 
-		w.PublishTo(world.Queue, jqMessage("a", "1"))
+		w.PublishTo(world.Queue, story.MessageWithBody("a", "1"))
 		time.Sleep(time.Minute)
 
 		w.WantRequests("a #2 200")
 		w.WantFinished()
-		must.Contain(t, fmt.Sprint(w.Logged(retryLine, "id=a")), "give rabbitonce more CPU")
+		must.Contain(t, fmt.Sprint(w.Logged(story.RetryLine, "id=a")), "give rabbitonce more CPU")
 	})
 }
 
@@ -194,24 +169,12 @@ func TestAProgramThatAlwaysRunsOutOfSecondsDoesNotBlameTheService(t *testing.T) 
 		startStarved(w, 1000)
 
 		for i := range 30 {
-			w.PublishTo(world.Queue, jqMessage(fmt.Sprint(i), "1"))
+			w.PublishTo(world.Queue, story.MessageWithBody(fmt.Sprint(i), "1"))
 		}
 		time.Sleep(2 * time.Minute)
 
 		must.Contain(t, fmt.Sprint(w.Logs()), "No request is sent", "give rabbitonce more CPU")
 		must.Omit(t, fmt.Sprint(w.Logs()), "the connection ends")
-	})
-}
-
-// slowProgram takes seven seconds to read each variable.
-type slowProgram struct{ *jq.Program }
-
-func (p slowProgram) RenderInTurn(
-	ctx context.Context, latestStart, deadline time.Time, buffer, message []byte, valueOf func(string) string,
-) ([]byte, error) {
-	return p.Program.RenderInTurn(ctx, latestStart, deadline, buffer, message, func(name string) string {
-		time.Sleep(7 * time.Second)
-		return valueOf(name)
 	})
 }
 
@@ -221,10 +184,10 @@ func TestAProgramThatUsesUpTheTimeoutFailsItsAttemptAndDoesNotHoldTheQueue(t *te
 	world.Run(t, world.Options{Environ: settings}, func(t *testing.T, w *world.World) {
 		r := w.StartAdjusted("first", func(cfg *config.Config) {
 			program, _ := cfg.Queues[0].Forward.Template.(*jq.Program)
-			cfg.Queues[0].Forward.Template = slowProgram{program}
+			cfg.Queues[0].Forward.Template = story.SlowProgram{Program: program}
 		})
 
-		w.PublishTo(world.Queue, jqMessage("a", "1"))
+		w.PublishTo(world.Queue, story.MessageWithBody("a", "1"))
 		time.Sleep(10 * time.Minute)
 
 		w.WantRequests()
@@ -241,10 +204,10 @@ func TestOnlyAFormWithOverAThousandFieldsCausesAWarning(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
 		w.Start("first", `FORWARD_BODY=jq-form:{"a[]": [range(.) | "&"]}`)
 
-		deliver(w, jqMessage("a", "1000"))
+		story.Deliver(w, story.MessageWithBody("a", "1000"))
 		w.WantLogged(0, warning)
 
-		deliver(w, jqMessage("b", "1001"), jqMessage("c", "1001"))
+		story.Deliver(w, story.MessageWithBody("b", "1001"), story.MessageWithBody("c", "1001"))
 		w.WantLogged(1, warning)
 		w.WantOnce("a", "b", "c")
 	})
@@ -253,7 +216,7 @@ func TestOnlyAFormWithOverAThousandFieldsCausesAWarning(t *testing.T) {
 func TestTheLogNamesEachMessageWhoseFormMayBeCut(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
 		w.Start("first", `FORWARD_BODY=jq-form:{"a[]": [range(.)]}`)
-		deliver(w, jqMessage("a", "1000"), jqMessage("b", "1001"), jqMessage("c", "1001"))
+		story.Deliver(w, story.MessageWithBody("a", "1000"), story.MessageWithBody("b", "1001"), story.MessageWithBody("c", "1001"))
 
 		for id, lines := range map[string]int{"a": 0, "b": 1, "c": 1} {
 			w.WantLogged(lines, "sending a large form", "id="+id)
@@ -262,12 +225,12 @@ func TestTheLogNamesEachMessageWhoseFormMayBeCut(t *testing.T) {
 }
 
 func TestTheAnswerToAProgramsBodyBecomesTheReply(t *testing.T) {
-	world.Run(t, withReplies, func(_ *testing.T, w *world.World) {
-		startReplying(w, "FORWARD_BODY=jq-form:{call: $correlation_id, n}")
-		deliver(w, amqp.Publishing{MessageId: "a", CorrelationId: "c", ReplyTo: replyQueue, Body: []byte(`{"n":1}`)})
+	world.Run(t, story.WithReplies, func(_ *testing.T, w *world.World) {
+		story.StartReplying(w, "FORWARD_BODY=jq-form:{call: $correlation_id, n}")
+		story.Deliver(w, amqp.Publishing{MessageId: "a", CorrelationId: "c", ReplyTo: story.ReplyQueue, Body: []byte(`{"n":1}`)})
 
 		w.Want("the body", w.Requests()[0].Body, "call=c&n=1")
-		w.Want("answered calls", answeredCalls(w), []string{"c"})
+		w.Want("answered calls", story.AnsweredCalls(w), []string{"c"})
 	})
 }
 
@@ -275,9 +238,9 @@ func TestAFaultKeepsAProgramsElementNamesButNotItsValues(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Status: http.StatusBadRequest, Body: "createOrder in urn:shop refuses hunter2"}))
 		w.Start("first", `FORWARD_BODY=jq-xml:["createOrder", {xmlns: "urn:shop"}, "hunter2"]`)
-		deliver(w, jqMessage("a", "1"))
+		story.Deliver(w, story.MessageWithBody("a", "1"))
 
-		must.Contain(t, firstDeadLetterHeaders(w), "createOrder in urn:shop refuses ***")
+		must.Contain(t, story.FirstDeadLetterHeaders(w), "createOrder in urn:shop refuses ***")
 		must.Omit(t, fmt.Sprint(w.Logs()), "hunter2")
 	})
 }
@@ -295,7 +258,7 @@ func TestBuiltXMLKeepsItsCharsetUnderAnotherType(t *testing.T) {
 	} {
 		world.RunCase(t, name, world.Options{}, func(_ *testing.T, w *world.World) {
 			w.Start("first", "FORWARD_BODY="+c.body, c.setting)
-			deliver(w, jqMessage("a", "1"))
+			story.Deliver(w, story.MessageWithBody("a", "1"))
 
 			wantRequestHeaders(w, "a", map[string]string{"Content-Type": c.want})
 		})

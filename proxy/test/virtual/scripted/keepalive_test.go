@@ -1,44 +1,15 @@
 package scripted
 
 import (
-	"encoding/json"
-	"fmt"
-	"net/http/httptest"
 	"testing"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"rabbitonce/proxy/status/page"
 	"rabbitonce/proxy/test/kit/fakebroker"
-	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
-
-// wantRiskReported wants the words in a warning of the log, and in the status.
-func wantRiskReported(w *world.World, r *world.Replica, words string) {
-	status, _ := json.Marshal(r.Status())
-	w.WantText("the status", string(status), words)
-	w.WantText("the warnings", fmt.Sprint(w.Logged("the broker can delete messages of this queue")), words)
-}
-
-func statusPageOf(r *world.Replica) string {
-	recorder := httptest.NewRecorder()
-	page.Routes(r.PageSnapshots)["/"](recorder, httptest.NewRequest("GET", "/", nil))
-	return recorder.Body.String()
-}
-
-// declareAutoDelete replaces queues by auto-delete ones.
-func declareAutoDelete(t *testing.T, w *world.World, arguments amqp.Table, queues ...string) {
-	t.Helper()
-	channel, hangUp := dialAsAnotherClient(t, w)
-	defer hangUp()
-	for _, queue := range queues {
-		w.Broker.Delete(queue)
-		_, err := channel.QueueDeclare(queue, true, true, false, false, arguments)
-		must.Succeed(t, err)
-	}
-}
 
 func TestAutoDeleteQueueOutlivesAnOutageAndAPause(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -48,14 +19,14 @@ func TestAutoDeleteQueueOutlivesAnOutageAndAPause(t *testing.T) {
 	}{
 		"unordered":                    {"none", nil, time.Minute},
 		"ordered":                      {"queue", nil, time.Minute},
-		"single active":                {"queue", singleActive, time.Minute},
+		"single active":                {"queue", story.SingleActive, time.Minute},
 		"beyond the consumer timeouts": {"queue", nil, 35 * time.Minute},
 	} {
-		world.RunCase(t, name, orderedBy(c.ordering, nil), func(t *testing.T, w *world.World) {
-			declareAutoDelete(t, w, c.arguments, world.Queue)
+		world.RunCase(t, name, story.OrderedBy(c.ordering, nil), func(t *testing.T, w *world.World) {
+			story.DeclareAutoDelete(t, w, c.arguments, world.Queue)
 			r := w.Start("first")
 			time.Sleep(time.Second)
-			wantRiskReported(w, r, "without auto-delete")
+			story.WantRiskReported(w, r, "without auto-delete")
 			w.SetDown(world.ServiceAddress, true)
 			orders := world.IDs("order", 30)
 			w.Publish(orders...)
@@ -66,7 +37,7 @@ func TestAutoDeleteQueueOutlivesAnOutageAndAPause(t *testing.T) {
 			r.SetPaused(false)
 			time.Sleep(time.Minute)
 			if w.WantOnce(orders...); c.ordering == "queue" && c.pause == time.Minute {
-				wantInOrder(w, orders)
+				story.WantInOrder(w, orders)
 			}
 			w.WantSettled()
 		})
@@ -75,7 +46,7 @@ func TestAutoDeleteQueueOutlivesAnOutageAndAPause(t *testing.T) {
 
 func TestAutoDeleteQueueOutlivesARolloutWithoutAService(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		declareAutoDelete(t, w, nil, world.Queue)
+		story.DeclareAutoDelete(t, w, nil, world.Queue)
 		old := w.Start("old")
 		time.Sleep(time.Second)
 		old.SetPaused(true)
@@ -107,7 +78,7 @@ func TestExpiringQueuesAreKept(t *testing.T) {
 				w.Publish("waits", "rejected")
 				w.Until(5 * time.Second)
 				if r.SetPaused(true); version == "4.0.5" { // every refresh would count as a return
-					wantRiskReported(w, r, "even while replicas run")
+					story.WantRiskReported(w, r, "even while replicas run")
 					return
 				}
 				time.Sleep(time.Second)
@@ -118,10 +89,10 @@ func TestExpiringQueuesAreKept(t *testing.T) {
 				w.WantDone("later")
 				w.WantDeadLetters("rejected rejected")
 				w.Want("waiting messages", len(w.Broker.Messages(world.Queue+".wait.10m")), 1)
-				wantRiskReported(w, r, "without x-expires")
+				story.WantRiskReported(w, r, "without x-expires")
 				w.Broker.Delete(world.DeadLetterQueue)
 				time.Sleep(6 * time.Second)
-				wantRiskReported(w, r, world.DeadLetterQueue+" had messages and has disappeared")
+				story.WantRiskReported(w, r, world.DeadLetterQueue+" had messages and has disappeared")
 			})
 		})
 	}
@@ -130,12 +101,12 @@ func TestExpiringQueuesAreKept(t *testing.T) {
 // RabbitMQ 3.10 sends no basic.cancel if a queue is deleted and declared again at once.
 func TestConsumerThatTheBrokerForgotIsReplaced(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		editFrames(w, func(f clientFrame) []byte {
-			if !f.consumes(world.Queue) || w.Elapsed() > time.Second {
+		story.EditFrames(w, func(f story.ClientFrame) []byte {
+			if !f.Consumes(world.Queue) || w.Elapsed() > time.Second {
 				return f
 			}
 			tag := f[14+len(world.Queue):]
-			return append(f, f.method(30, append(tag[:1+tag[0]:1+tag[0]], 1)...)...) // basic.cancel without an answer
+			return append(f, f.Method(30, append(tag[:1+tag[0]:1+tag[0]], 1)...)...) // basic.cancel without an answer
 		})
 		w.Start("first")
 		w.Until(time.Second)

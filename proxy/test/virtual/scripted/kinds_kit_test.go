@@ -13,6 +13,7 @@ import (
 
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -21,7 +22,6 @@ const (
 	conflictWarning = "a message has the ID of a different message"
 	idFromOrder     = "DEDUP_ID_FROM=json:/orderId"
 	idFromEvent     = "DEDUP_ID_FROM=routing-key+json:/orderId"
-	observeMode     = "DEDUP_MODE=observe"
 )
 
 // topicShop is a queue on the topic exchange shop, with a service that keeps books.
@@ -105,7 +105,7 @@ func (s *topicShop) awaitDeadLetters() { time.Sleep(publish.SettlingTime + time.
 
 // sendThroughLoop publishes a message that the team's own consumer rejects. No replica may be running.
 func (s *topicShop) sendThroughLoop(key string, m amqp.Publishing) {
-	channel, hangUp := dialAsAnotherClient(s.t, s.World)
+	channel, hangUp := story.DialAsAnotherClient(s.t, s.World)
 	defer hangUp()
 
 	s.send(key, m)

@@ -13,6 +13,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -86,13 +87,13 @@ func TestALongIDIsComparedLikeAnyOther(t *testing.T) {
 			s.wantBooks("order.paid A-1")
 			r.WantMetric(`rabbitonce_deliveries_total{outcome="duplicate"}`, 1)
 			s.Want("dead letters", len(s.Broker.Messages(world.DeadLetterQueue)), 1)
-			s.WantText("the page", statusPageOf(r), "messages share an ID")
+			s.WantText("the page", story.StatusPageOf(r), "messages share an ID")
 			s.WantText("show", s.run(c.setting, "dead-letters show orders --id "+eventUUID), "conflict", otherKind+", succeeded")
 		})
 	}
 
 	runTopicShop(t, "in batches", []string{"FORWARD_BATCH=10"}, func(s *topicShop) {
-		listOutcomes(s.World)
+		story.ListOutcomes(s.World)
 		s.Start("first")
 		for _, key := range []string{"order.paid", "order.shipped", "order.paid"} {
 			s.Broker.Send("shop", key, typed(""))
@@ -103,7 +104,7 @@ func TestALongIDIsComparedLikeAnyOther(t *testing.T) {
 		s.WantFinished(eventUUID + " conflict")
 	})
 
-	runTopicShop(t, "in observe mode", []string{observeMode}, func(s *topicShop) {
+	runTopicShop(t, "in observe mode", []string{story.ObserveMode}, func(s *topicShop) {
 		s.Start("first")
 		for _, key := range []string{"order.paid", "order.shipped", "order.paid"} {
 			s.send(key, typed(""))

@@ -11,6 +11,7 @@ import (
 
 	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -31,12 +32,12 @@ func TestAnotherEventUnderAUsedIDIsKept(t *testing.T) {
 		paid = append(paid, "order.paid B")
 		s.wantBooks(paid...)
 		s.WantFinished(slices.Repeat([]string{"conflict"}, 50)...)
-		s.WantLogged(0, brakeOn)
+		s.WantLogged(0, story.BrakeOn)
 
 		s.WantLogged(1, conflictWarning, "level=WARN", "routing_key=order.shipped", "same_body=true")
 		s.WantLogged(50, "dead letter", "routing_key=order.shipped")
 		s.WantText("the log", fmt.Sprint(s.Logged(conflictWarning)), idFromEvent+" and", "is then processed again")
-		s.WantText("the page", statusPageOf(r), "messages share an ID", "routing-key+json:/orderId")
+		s.WantText("the page", story.StatusPageOf(r), "messages share an ID", "routing-key+json:/orderId")
 		s.WantText("check", s.Command("check").Stdout, sharedIDWarning, idFromEvent, "rabbitonce redrive orders --reason conflict")
 
 		r.Stop()
@@ -102,7 +103,7 @@ func TestAnotherEventUnderAUsedIDIsKept(t *testing.T) {
 		for _, class := range []string{"shop.Paid", "shop.Shipped"} {
 			order := orderEvent("A-1", "")
 			order.Headers = amqp.Table{"__TypeId__": class}
-			deliver(s.World, order)
+			story.Deliver(s.World, order)
 		}
 
 		s.WantFinished("conflict")
@@ -121,7 +122,7 @@ func TestAnotherEventUnderAUsedIDIsKept(t *testing.T) {
 	})
 
 	runTopicShop(t, "in batches", []string{idFromOrder, "FORWARD_BATCH=10"}, func(s *topicShop) {
-		listOutcomes(s.World)
+		story.ListOutcomes(s.World)
 		s.Start("first")
 		for _, key := range []string{"order.paid", "order.shipped", "order.paid"} {
 			s.send(key, orderEvent("A-1", ""), orderEvent("A-2", ""), orderEvent("A-3", ""))
@@ -173,7 +174,7 @@ func TestTheSuggestedIDKeepsOtherMessagesFlowing(t *testing.T) {
 		s.send("order.shipped.3", orderEvent("A-1", ""))
 		s.awaitDeadLetters()
 
-		s.WantText("the page", statusPageOf(r), "to what names one event")
+		s.WantText("the page", story.StatusPageOf(r), "to what names one event")
 	})
 }
 
@@ -322,10 +323,10 @@ func TestAJSONPlaceholderReadsTheWholeMessage(t *testing.T) {
 		"FORWARD_URL=http://" + world.ServiceAddress + "/{json:/type}", "FORWARD_BODY=json:/data",
 		"FORWARD_HEADERS=Message-Key: {queue}:{id}", "DEDUP_ON_MISSING_ID=forward",
 	}
-	runUnbraked(t, settings, func(w *world.World, _ *world.Replica) {
+	story.RunUnbraked(t, settings, func(w *world.World, _ *world.Replica) {
 		body := []byte(`{"type":"order/paid","data":{"type":"card"}}`)
-		deliver(w, amqp.Publishing{MessageId: "a", Body: body})
-		deliver(w, amqp.Publishing{Body: body}, amqp.Publishing{MessageId: "untyped", Body: []byte(`{"data":1}`)})
+		story.Deliver(w, amqp.Publishing{MessageId: "a", Body: body})
+		story.Deliver(w, amqp.Publishing{Body: body}, amqp.Publishing{MessageId: "untyped", Body: []byte(`{"data":1}`)})
 
 		var got []string
 		for _, r := range w.Requests() {
@@ -349,16 +350,16 @@ func TestARepeatedCallThatHashSkipsIsReported(t *testing.T) {
 			}
 
 			r := w.Start("first", setting)
-			deliver(w, withBodyOnly("event"), withBodyOnly("event"))
+			story.Deliver(w, story.WithBodyOnly("event"), story.WithBodyOnly("event"))
 			w.WantLogged(0, warning)
 
-			deliver(w, call("1"), call("2"), call("3"))
+			story.Deliver(w, call("1"), call("2"), call("3"))
 			w.WantLogged(1, warning)
 			w.WantText("the warnings", fmt.Sprint(r.Status().Queues[0].SetupWarnings), cure)
 
 			r.Stop()
 			r = w.Start("second", cure)
-			deliver(w, call("4"), call("5"), call("5"), withBodyOnly("another event"))
+			story.Deliver(w, call("4"), call("5"), call("5"), story.WithBodyOnly("another event"))
 			r.WantMetric(`rabbitonce_deliveries_total{outcome="done"}`, 3)
 			w.WantLogged(1, warning)
 		})

@@ -2,48 +2,20 @@ package scripted
 
 import (
 	"fmt"
-	"runtime/debug"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
-
-// block is the unit of sizes here.
-const block = 128 << 10
-
-// startWithRoom starts a replica with room for so many blocks of large messages, which is half of its memory limit. The limit is
-// that of the whole test process for a moment, so a test that calls this must use world.RunSerially.
-func startWithRoom(w *world.World, blocks int64, settings ...string) *world.Replica {
-	defer debug.SetMemoryLimit(debug.SetMemoryLimit(2 * blocks * block))
-	return w.Start("limited", settings...)
-}
 
 func runCaseSerially(t *testing.T, name string, options world.Options, test func(*testing.T, *world.World)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) { world.RunSerially(t, options, test) })
-}
-
-func sizedBody(id string, size int) string { return strings.Repeat(id+" ", size/len(id))[:size] }
-
-func publishSized(w *world.World, queue string, size int, ids ...string) {
-	for _, id := range ids {
-		w.PublishTo(queue, amqp.Publishing{MessageId: id, Body: []byte(sizedBody(id, size))})
-	}
-}
-
-// wantWholeBodies wants each ID to have succeeded in its last request, and all its requests to have the body of publishSized.
-func wantWholeBodies(w *world.World, size int, ids ...string) {
-	for _, id := range ids {
-		requests := w.Requests(id)
-		w.Want(id+" has succeeded last", len(requests) > 0 && slices.IndexFunc(requests, func(r world.Request) bool { return r.Status == 200 }) == len(requests)-1, true)
-		w.Want("a changed body of "+id, slices.ContainsFunc(requests, func(r world.Request) bool { return r.Body != sizedBody(id, size) }), false)
-	}
 }
 
 var (
@@ -54,13 +26,13 @@ var (
 func TestLargeBodiesUseAllSlotsThatFit(t *testing.T) {
 	world.RunSerially(t, world.Options{Arguments: limitOfThree}, func(t *testing.T, w *world.World) {
 		w.Handle(steadyService)
-		r := startWithRoom(w, 28, "PREFETCH=6")
-		publishSized(w, world.Queue, 15*block, world.IDs("largest", 3)...)
+		r := story.StartWithRoom(w, 28, "PREFETCH=6")
+		story.PublishSized(w, world.Queue, 15*story.Block, world.IDs("largest", 3)...)
 		w.Until(10 * time.Second)
-		publishSized(w, world.Queue, 3*block, world.IDs("large", 7)...)
+		story.PublishSized(w, world.Queue, 3*story.Block, world.IDs("large", 7)...)
 		w.Until(20 * time.Second)
 		w.Handle(world.Always(world.Reply{Delay: 10 * time.Second}))
-		publishSized(w, world.Queue, 3*block, world.IDs("together", 4)...)
+		story.PublishSized(w, world.Queue, 3*story.Block, world.IDs("together", 4)...)
 		w.Until(25 * time.Second)
 		r.WantMetric(`rabbitonce_posts_in_flight`, 4)
 		w.Until(31 * time.Second)
@@ -73,11 +45,11 @@ func TestLargeBodiesOfTwoQueuesTakeTurns(t *testing.T) {
 	world.RunSerially(t, world.Options{Arguments: limitOfThree, Environ: []string{"QUEUES=orders,other"}}, func(t *testing.T, w *world.World) {
 		w.Handle(steadyService)
 		a, b := world.IDs("a", 3), world.IDs("b", 3)
-		publishSized(w, world.Queue, 9*block, a...)
-		publishSized(w, "other", 9*block, b...)
-		startWithRoom(w, 16)
+		story.PublishSized(w, world.Queue, 9*story.Block, a...)
+		story.PublishSized(w, "other", 9*story.Block, b...)
+		story.StartWithRoom(w, 16)
 		w.Until(30 * time.Second)
-		wantWholeBodies(w, 9*block, slices.Concat(a, b)...)
+		story.WantWholeBodies(w, 9*story.Block, slices.Concat(a, b)...)
 		w.WantSettled()
 	})
 }
@@ -86,16 +58,16 @@ func TestBodyThatNeverFitsIsSetAside(t *testing.T) {
 	for _, prefetch := range []string{"1", "16"} {
 		runCaseSerially(t, "prefetch "+prefetch, world.Options{}, func(t *testing.T, w *world.World) {
 			small := world.IDs("small", 40)
-			publishSized(w, world.Queue, 13*block, "huge")
+			story.PublishSized(w, world.Queue, 13*story.Block, "huge")
 			w.Publish(small...)
-			r := startWithRoom(w, 12, "PREFETCH="+prefetch, "FORWARD_CONCURRENCY="+prefetch)
+			r := story.StartWithRoom(w, 12, "PREFETCH="+prefetch, "FORWARD_CONCURRENCY="+prefetch)
 			w.Until(10 * time.Second)
 			w.WantOnce(small...)
 			r.WantMetric(`rabbitonce_set_aside`, 1)
 			r.Terminate()
 			w.Start("larger")
 			w.Until(20 * time.Second)
-			wantWholeBodies(w, 13*block, "huge")
+			story.WantWholeBodies(w, 13*story.Block, "huge")
 			w.WantSettled()
 		})
 	}
@@ -103,15 +75,15 @@ func TestBodyThatNeverFitsIsSetAside(t *testing.T) {
 
 // A session that is blocked by a body that never fits must not be taken for a consumer that the broker has forgotten.
 func TestLargeBodiesKeepTheirOrder(t *testing.T) {
-	for name, arguments := range map[string]amqp.Table{"one consumer": nil, "single active": singleActive} {
-		runCaseSerially(t, name, orderedBy("queue", arguments), func(t *testing.T, w *world.World) {
+	for name, arguments := range map[string]amqp.Table{"one consumer": nil, "single active": story.SingleActive} {
+		runCaseSerially(t, name, story.OrderedBy("queue", arguments), func(t *testing.T, w *world.World) {
 			w.Handle(steadyService)
 			all := world.IDs("m", 20)
-			for i, size := range []int{7 * block, 100, 7 * block, 100, 7 * block, 100, 13 * block} {
-				publishSized(w, world.Queue, size, all[i])
+			for i, size := range []int{7 * story.Block, 100, 7 * story.Block, 100, 7 * story.Block, 100, 13 * story.Block} {
+				story.PublishSized(w, world.Queue, size, all[i])
 			}
 			w.Publish(all[7:]...)
-			r := startWithRoom(w, 12)
+			r := story.StartWithRoom(w, 12)
 			w.Until(time.Minute)
 			w.WantDone(all[:6]...)
 			r.WantMetric(`rabbitonce_set_aside`, 1)
@@ -119,7 +91,7 @@ func TestLargeBodiesKeepTheirOrder(t *testing.T) {
 			r.Stop()
 			w.Start("larger")
 			time.Sleep(10 * time.Second)
-			wantInOrder(w, all)
+			story.WantInOrder(w, all)
 		})
 	}
 }
@@ -127,21 +99,21 @@ func TestLargeBodiesKeepTheirOrder(t *testing.T) {
 // Each body that does not fit yet is fetched again by a new session, which returns all messages.
 func TestOrderedLargeBodiesLoseNoMessageToNewSessions(t *testing.T) {
 	for _, danger := range []string{"auto-delete", "delivery limit"} {
-		runCaseSerially(t, danger, orderedBy("queue", amqp.Table{"x-delivery-limit": int64(4)}), func(t *testing.T, w *world.World) {
+		runCaseSerially(t, danger, story.OrderedBy("queue", amqp.Table{"x-delivery-limit": int64(4)}), func(t *testing.T, w *world.World) {
 			if w.Handle(steadyService); danger == "auto-delete" {
-				declareAutoDelete(t, w, nil, world.Queue)
+				story.DeclareAutoDelete(t, w, nil, world.Queue)
 			}
 			large := world.IDs("large", 8)
-			publishSized(w, world.Queue, 7*block, large...)
-			r := startWithRoom(w, 12)
+			story.PublishSized(w, world.Queue, 7*story.Block, large...)
+			r := story.StartWithRoom(w, 12)
 			if w.Until(time.Minute); danger == "delivery limit" {
 				r.WantState("waiting", "stopped before the delivery limit of 4")
 				r.Terminate()
 				w.Start("larger")
 				time.Sleep(10 * time.Second)
-				wantInOrder(w, large)
+				story.WantInOrder(w, large)
 			}
-			wantWholeBodies(w, 7*block, large...)
+			story.WantWholeBodies(w, 7*story.Block, large...)
 			w.WantSettled()
 		})
 	}
@@ -153,10 +125,10 @@ func crowdOut(w *world.World, ordering string, held []string) *world.Replica {
 	for _, id := range held {
 		w.Script(id, world.Reply{Status: 503, Header: map[string][]string{"Retry-After": {"1"}}})
 	}
-	publishSized(w, world.Queue, 5*block/len(held), held...)
-	r := startWithRoom(w, 6, "QUEUES=orders,other", "RETRY_HOLD=2s", "QUEUE_ORDERS_ORDERING="+ordering, "FORWARD_BRAKE_AFTER=0")
+	story.PublishSized(w, world.Queue, 5*story.Block/len(held), held...)
+	r := story.StartWithRoom(w, 6, "QUEUES=orders,other", "RETRY_HOLD=2s", "QUEUE_ORDERS_ORDERING="+ordering, "FORWARD_BRAKE_AFTER=0")
 	time.Sleep(2 * time.Second)
-	publishSized(w, "other", 2*block, "large")
+	story.PublishSized(w, "other", 2*story.Block, "large")
 	return r
 }
 
@@ -165,9 +137,9 @@ func finishCrowd(w *world.World, ordering string, held []string) {
 		w.Script(id, world.Reply{})
 	}
 	time.Sleep(20 * time.Second)
-	wantWholeBodies(w, 2*block, "large")
-	if wantWholeBodies(w, 5*block/len(held), held...); ordering == "queue" {
-		wantInOrder(w, held)
+	story.WantWholeBodies(w, 2*story.Block, "large")
+	if story.WantWholeBodies(w, 5*story.Block/len(held), held...); ordering == "queue" {
+		story.WantInOrder(w, held)
 	}
 	w.WantFinished()
 }
@@ -210,11 +182,11 @@ func TestSmallMessagesPassOneThatWaitsForMemory(t *testing.T) {
 		w.Until(10 * time.Second)
 		const holder = "orders holds 0.6 MiB"
 		r.WantState("waiting", "memory of queue other: no room for 0.2 MiB of the 0.8 MiB for large messages, "+holder)
-		w.WantText("the page", statusPageOf(r), "large message waits for memory", holder)
+		w.WantText("the page", story.StatusPageOf(r), "large message waits for memory", holder)
 		w.WantLogged(1, "waiting", "queue=other", "part=memory")
-		publishSized(w, "other", 100, small...)
+		story.PublishSized(w, "other", 100, small...)
 		w.Until(20 * time.Second)
-		wantWholeBodies(w, 100, small...)
+		story.WantWholeBodies(w, 100, small...)
 		w.Want("requests of the large message", len(w.Requests("large")), 0)
 		finishCrowd(w, "queue", held)
 		w.WantLogged(1, "up", "queue=other", "part=memory")
@@ -222,11 +194,11 @@ func TestSmallMessagesPassOneThatWaitsForMemory(t *testing.T) {
 }
 
 func TestBatchesPrefetchNoMoreThanTheMemoryHolds(t *testing.T) {
-	const chartsRoom = (57 << 20) / 2 / block
+	const chartsRoom = (57 << 20) / 2 / story.Block
 
 	for settings, want := range map[string]int{"FORWARD_BATCH=1000": 1216, "FORWARD_BATCH=100": 800} {
 		runCaseSerially(t, settings, world.Options{}, func(t *testing.T, w *world.World) {
-			r := startWithRoom(w, chartsRoom, settings)
+			r := story.StartWithRoom(w, chartsRoom, settings)
 			time.Sleep(time.Second)
 
 			w.Want("the prefetch", r.Status().Queues[0].Prefetch, want)

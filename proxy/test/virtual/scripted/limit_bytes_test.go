@@ -10,6 +10,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -47,7 +48,7 @@ func TestTheBrakeCountsPropertiesWhereTheBrokerDoes(t *testing.T) {
 				}
 				return world.Reply{}
 			})
-			startSettled(w, "first")
+			story.StartSettled(w, "first")
 
 			bad, good := world.IDs("bad", 60), world.IDs("good", 400)
 			for _, id := range bad {
@@ -76,7 +77,7 @@ func TestPuttingBackCountsPropertiesWhereTheBrokerDoes(t *testing.T) {
 
 				result := w.Command("redrive", world.Queue)
 
-				putBack := len(idsInQueue(w, world.Queue))
+				putBack := len(story.IDsInQueue(w, world.Queue))
 				wantNoneLost(w, all, putBack)
 				w.Want("it stopped for lack of room", result.Code == 1 && putBack > 0, c.countsProperties)
 				w.Want("all were put back", putBack == len(all), !c.countsProperties)

@@ -10,6 +10,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -73,7 +74,7 @@ func TestPuttingBackWarnsIfACutAnswerMayHideALimit(t *testing.T) {
 	}
 
 	withAPI := options
-	withAPI.Environ = append([]string{withManagement}, options.Environ...)
+	withAPI.Environ = append([]string{story.WithManagement}, options.Environ...)
 
 	world.RunCase(t, "the remedy", withAPI, func(t *testing.T, w *world.World) {
 		addDeadLettersOf(w, queue, 200)
@@ -98,7 +99,7 @@ func TestTheBrakeLetsGoBeforeTheTTLOfAQueueWithALongName(t *testing.T) {
 			for _, id := range good {
 				w.Script(id, world.Reply{})
 			}
-			startSettled(w, "first")
+			story.StartSettled(w, "first")
 
 			for _, id := range append(world.IDs("bad", 100), good...) {
 				w.PublishTo(queue, world.Message(id))
@@ -116,7 +117,7 @@ func TestAnArgumentBehindACutAnswerDoesNotCountAsAbsent(t *testing.T) {
 
 	world.Run(t, options, func(t *testing.T, w *world.World) {
 		w.Broker.DeclareExchange("dlx", "fanout")
-		r := startSettled(w, "first")
+		r := story.StartSettled(w, "first")
 		w.WantLogged(0, "the broker can delete messages of this queue")
 
 		r.SetPaused(true)
@@ -124,7 +125,7 @@ func TestAnArgumentBehindACutAnswerDoesNotCountAsAbsent(t *testing.T) {
 		w.PublishTo(queue, world.Message("held by the keepalive consumer"), world.Message("expires"))
 		time.Sleep(time.Minute)
 
-		notice := noticeNamed(r, "dropped")
+		notice := story.ShownNotice(r, "dropped")
 		must.Contain(t, notice.RemedyFor(queue).String(), "list_queues", "arguments", "--from NAME")
 		must.Omit(t, notice.Meanwhile, "unless a policy")
 	})

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -12,7 +11,6 @@ import (
 	"time"
 
 	"rabbitonce/proxy/status"
-	"rabbitonce/proxy/status/page"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -227,11 +225,4 @@ func (s *shop) wantHeld(r *world.Replica, parts ...string) {
 		}
 	}
 	s.w.Want("causes of the stop", shown, []string{loginFails})
-}
-
-// renderedPage returns the HTML of a replica's status page.
-func renderedPage(r *world.Replica) string {
-	recorder := httptest.NewRecorder()
-	page.Routes(r.PageSnapshots)["/"](recorder, nil)
-	return recorder.Body.String()
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -87,7 +88,7 @@ func TestNeitherASessionNorThePasswordIsShown(t *testing.T) {
 				state, err := json.Marshal(r.Status())
 				must.Succeed(t, err)
 
-				shown += fmt.Sprint(w.Logs(), renderedPage(r), string(state), w.Command("config"),
+				shown += fmt.Sprint(w.Logs(), story.StatusPageOf(r), string(state), w.Command("config"),
 					w.Command("check", "--dry-request", "{}"), w.Command("inspect", world.Queue))
 				for _, letter := range w.Broker.Messages(world.DeadLetterQueue) {
 					shown += fmt.Sprintf("%s", letter.Headers)

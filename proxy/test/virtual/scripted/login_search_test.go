@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rabbitonce/forward"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -131,7 +132,7 @@ func TestTheSearchAsTheHealthCheck(t *testing.T) {
 			return nil
 		}})
 		r := app.start()
-		app.w.WantText("the page", renderedPage(r), "FORWARD_HEALTH_STATUS=200,404")
+		app.w.WantText("the page", story.StatusPageOf(r), "FORWARD_HEALTH_STATUS=200,404")
 
 		r.Stop()
 		r.StartAgain("FORWARD_HEALTH_STATUS=200,404")

@@ -6,11 +6,15 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"rabbitonce/proxy/admin/retrynow"
+	"rabbitonce/proxy/status"
+	"rabbitonce/proxy/test/kit/fakebroker"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -306,7 +310,7 @@ func TestTheBrakeRenewsASessionThatIsDeadForWork(t *testing.T) {
 		time.Sleep(299 * time.Second)
 
 		app.wantLogins(2)
-		app.w.WantText("the page", renderedPage(r), "scopes in FORWARD_LOGIN_BODY")
+		app.w.WantText("the page", story.StatusPageOf(r), "scopes in FORWARD_LOGIN_BODY")
 	})
 }
 
@@ -319,13 +323,13 @@ func TestARefusedRenewalWarnsWhileTheSessionLasts(t *testing.T) {
 		app.set(shopHabits{password: "other"})
 		w.Until(301 * time.Second)
 		app.publishEach(16*time.Second, "a", "b")
-		app.w.WantText("the page", renderedPage(r), warning)
+		app.w.WantText("the page", story.StatusPageOf(r), warning)
 		r.WantMetric(`rabbitonce_notice{name="login-refused"}`, 1)
 
 		app.set(shopHabits{})
 		app.publishEach(time.Second, "c")
 		app.wantExact("a", "b", "c")
-		must.Omit(t, renderedPage(r), warning)
+		must.Omit(t, story.StatusPageOf(r), warning)
 	})
 }
 
@@ -410,10 +414,10 @@ func TestALoginServesOtherOptions(t *testing.T) {
 	for _, status := range []int{200, 400, 401} {
 		runShop(t, fmt.Sprint("batches, ", status), []string{"FORWARD_BATCH=10"}, func(_ *testing.T, w *world.World, app *shop) {
 			habits := working(app, func(r world.Request) world.Reply {
-				for _, entry := range entriesOf(r) {
+				for _, entry := range story.EntriesOf(r) {
 					app.orderLocked(world.Request{ID: entry.Key})
 				}
-				return listed(entriesOf(r))
+				return story.Listed(story.EntriesOf(r))
 			})
 			habits.endEvery = 25
 			habits.denied = func(r world.Request) world.Reply {
@@ -447,15 +451,15 @@ func TestALoginServesOtherOptions(t *testing.T) {
 	})
 
 	runShop(t, "replies", []string{"REPLY_TO=replies.*"}, func(_ *testing.T, w *world.World, app *shop) {
-		w.Declare(replyQueue, nil)
+		w.Declare(story.ReplyQueue, nil)
 		app.set(shopHabits{denied: world.Always(world.Reply{Status: http.StatusBadRequest})})
 		app.start()
 		app.revoke()
 
-		callWith(w, replyQueue, "a")
+		story.CallWith(w, story.ReplyQueue, "a")
 		time.Sleep(5 * time.Second)
-		w.Want("replies", answeredCalls(w), []string{"a"})
-		wantCallsDone(w)
+		w.Want("replies", story.AnsweredCalls(w), []string{"a"})
+		story.WantCallsDone(w)
 	})
 }
 
@@ -495,5 +499,29 @@ func TestAFaultOfTheServiceIsToldFromAWrongPassword(t *testing.T) {
 		app.revoke()
 		app.publishEach(5*time.Minute, "a")
 		app.wantLogins(1 + 2)
+	})
+}
+
+func TestAUsedUpQuotaIsNotBlamedOnTheLogin(t *testing.T) {
+	runShop(t, "403", nil, func(_ *testing.T, w *world.World, app *shop) {
+		app.set(answering("/me", world.Reply{Status: http.StatusForbidden}))
+		r := app.start()
+		time.Sleep(time.Minute)
+
+		w.WantText("the notice", story.NoticesFrom(r, status.SeverityStopped), "no session that the service accepts", "works, but")
+		w.Want("the page names a quota", strings.Contains(story.StatusPageOf(r), "used-up quota"), true)
+	})
+}
+
+func TestAFailingLoginUnderATTLWarns(t *testing.T) {
+	runShop(t, "in a policy", []string{story.WithManagement}, func(t *testing.T, w *world.World, app *shop) {
+		w.Broker.SetPolicy(fakebroker.Policy{Name: "ttl", Pattern: "^orders$", Definition: map[string]any{"message-ttl": 60_000}})
+		app.set(shopHabits{password: "other"})
+		r := w.Start("first")
+		w.Publish("a")
+		time.Sleep(70 * time.Second)
+
+		must.Contain(t, story.ShownNotice(r, "login").Meanwhile, "a TTL of 1 min", "are lost, because")
+		w.Want("the warning", story.ShownNotice(r, "dropped").What, story.MayHaveDropped)
 	})
 }

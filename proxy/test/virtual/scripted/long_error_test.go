@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -36,7 +37,7 @@ func TestAHandlersLongMessageStaysWholeInItsDeadLetter(t *testing.T) {
 			w.Publish("bad")
 			time.Sleep(10 * time.Second)
 
-			w.WantText("the dead letter", firstDeadLetterHeaders(w), c.want)
+			w.WantText("the dead letter", story.FirstDeadLetterHeaders(w), c.want)
 			w.WantText("the list", w.Command("dead-letters", "list", world.Queue, "--text", invalidCause).Stdout, "bad")
 		})
 	}

@@ -11,56 +11,55 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker/republish"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
-
-var withLookup = []string{"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=" + world.LookupURL}
 
 const inconclusiveLookup = "the outcome of a request is unknown, and the lookup was inconclusive"
 
 // A lookup that decides is sent twice. The first copy for a wait queue is published 2 s after the queue's declaration.
 func TestALookupDecidesAfterATimeout(t *testing.T) {
 	hangOnce := []world.Reply{{Hang: true}, {}}
-	runCourses(t, withLookup, map[string]course{
+	story.RunCourses(t, story.WithLookup, map[string]story.Course{
 		"done": {
-			posts: hangOnce, lookup: []world.Reply{{Status: 202}},
-			requests: []string{"a #1 unanswered", "a lookup 202 +61s..62s", "a lookup 202 +0s"},
+			Posts: hangOnce, Lookup: []world.Reply{{Status: 202}},
+			Requests: []string{"a #1 unanswered", "a lookup 202 +61s..62s", "a lookup 202 +0s"},
 		},
 		"not done": {
-			posts:    hangOnce,
-			requests: []string{"a #1 unanswered", "a lookup 404 +61s..62s", "a lookup 404 +0s", "a #2 200 +0s"},
+			Posts:    hangOnce,
+			Requests: []string{"a #1 unanswered", "a lookup 404 +61s..62s", "a lookup 404 +0s", "a #2 200 +0s"},
 		},
 		"inconclusive, then done": {
-			posts: hangOnce, lookup: []world.Reply{{Status: 503}, {Status: 204}},
-			requests: []string{"a #1 unanswered", "a lookup 503 +61s..62s", "a lookup 204 +800ms..1.2s", "a lookup 204 +0s"},
+			Posts: hangOnce, Lookup: []world.Reply{{Status: 503}, {Status: 204}},
+			Requests: []string{"a #1 unanswered", "a lookup 503 +61s..62s", "a lookup 204 +800ms..1.2s", "a lookup 204 +0s"},
 		},
 		"the backoff grows in the process": {
-			settings: []string{"RETRY_HOLD=1m"},
-			posts:    hangOnce, lookup: []world.Reply{{Status: 500}, {Status: 302}, {Drop: true}, {Status: 404}},
-			requests: []string{
+			Settings: []string{"RETRY_HOLD=1m"},
+			Posts:    hangOnce, Lookup: []world.Reply{{Status: 500}, {Status: 302}, {Drop: true}, {Status: 404}},
+			Requests: []string{
 				"a #1 unanswered", "a lookup 500", "a lookup 302 +800ms..1.2s", "a lookup unanswered +4s..6s",
 				"a lookup 404 +24s..36s", "a lookup 404 +0s", "a #2 200 +0s",
 			},
 		},
 		"the backoff grows across wait queues": {
-			settings: []string{"RETRY_BACKOFF=10s,30s,2m"},
-			posts:    hangOnce, lookup: []world.Reply{{Status: 500}, {Status: 500}, {Status: 500}, {Status: 404}},
-			requests: []string{
+			Settings: []string{"RETRY_BACKOFF=10s,30s,2m"},
+			Posts:    hangOnce, Lookup: []world.Reply{{Status: 500}, {Status: 500}, {Status: 500}, {Status: 404}},
+			Requests: []string{
 				"a #1 unanswered", "a lookup 500", "a lookup 500 +10s..12s", "a lookup 500 +30s..32s",
 				"a lookup 404 +120s..122s", "a lookup 404 +0s", "a #2 200 +0s",
 			},
 		},
 		"inconclusive until RETRY_MAX_AGE": {
-			settings: []string{"RETRY_BACKOFF=1s,30s", "RETRY_MAX_AGE=100s"},
-			posts:    hangOnce, lookup: []world.Reply{{Status: 500}},
-			requests: []string{"a #1 unanswered", "a lookup 500", "a lookup 500", "a lookup 500 +32s", "a lookup 500 +30s"},
-			reason:   "unknown-outcome",
+			Settings: []string{"RETRY_BACKOFF=1s,30s", "RETRY_MAX_AGE=100s"},
+			Posts:    hangOnce, Lookup: []world.Reply{{Status: 500}},
+			Requests: []string{"a #1 unanswered", "a lookup 500", "a lookup 500", "a lookup 500 +32s", "a lookup 500 +30s"},
+			Reason:   "unknown-outcome",
 		},
 	})
 }
 
 func TestALookupThatCannotConnectIsRepeated(t *testing.T) {
-	world.Run(t, world.Options{Environ: withLookup}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: story.WithLookup}, func(t *testing.T, w *world.World) {
 		const address = "lookups:8080"
 		w.ServeServiceAt(address)
 		w.Script("a", world.Reply{Hang: true})
@@ -96,7 +95,7 @@ func TestALookupDecidesAfterAKill(t *testing.T) {
 			[]string{"a lookup unanswered", "a lookup 404 +61s..100s", "a lookup 404", "a #3 200"}, // the killed claim counts
 		},
 	} {
-		world.RunCase(t, name, world.Options{Environ: withLookup}, func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, world.Options{Environ: story.WithLookup}, func(t *testing.T, w *world.World) {
 			w.Script("a", world.Reply{Hang: true}, world.Reply{})
 			w.ScriptLookup("a", c.lookups...)
 			first := w.Start("first")
@@ -113,7 +112,7 @@ func TestALookupDecidesAfterAKill(t *testing.T) {
 
 func TestTheQueueWaitsUntilTheLookupOfAnUnknownIDAnswers404(t *testing.T) {
 	for _, status := range []int{200, 500} {
-		world.RunCase(t, strconv.Itoa(status), world.Options{Environ: withLookup}, func(t *testing.T, w *world.World) {
+		world.RunCase(t, strconv.Itoa(status), world.Options{Environ: story.WithLookup}, func(t *testing.T, w *world.World) {
 			w.HandleGet(world.Always(world.Reply{Status: status}))
 			r := w.Start("first")
 			w.Publish("a")
@@ -132,7 +131,7 @@ func TestTheQueueWaitsUntilTheLookupOfAnUnknownIDAnswers404(t *testing.T) {
 
 // Each message is published twice. One lookup takes longer than the lease, which has to be renewed meanwhile.
 func TestTwoReplicasTakeTurnsWithLookupsAndPOSTs(t *testing.T) {
-	world.Run(t, world.Options{Environ: withLookup}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: story.WithLookup}, func(t *testing.T, w *world.World) {
 		for _, name := range []string{"first", "second"} {
 			w.Start(name, "FORWARD_TIMEOUT=1s", "DEDUP_LEASE=2s", "RETRY_BACKOFF=1s", "FORWARD_BRAKE_AFTER=0", "FORWARD_CONCURRENCY=12")
 		}
@@ -156,32 +155,25 @@ func TestTwoReplicasTakeTurnsWithLookupsAndPOSTs(t *testing.T) {
 	})
 }
 
-func repliesWith(statuses ...int) (replies []world.Reply) {
-	for _, status := range statuses {
-		replies = append(replies, world.Reply{Status: status})
-	}
-	return replies
-}
-
-var askingTheService = world.Options{Environ: append([]string{"FORWARD_BRAKE_AFTER=0", "FORWARD_TIMEOUT=5s"}, withLookup...)}
+var askingTheService = world.Options{Environ: append([]string{"FORWARD_BRAKE_AFTER=0", "FORWARD_TIMEOUT=5s"}, story.WithLookup...)}
 
 func TestEachUnknownOutcomeHasItsOwnLookup(t *testing.T) {
 	const notDone = "a lookup 404"
-	runCourses(t, append([]string{"FORWARD_UNKNOWN_MAX=0"}, askingTheService.Environ...), map[string]course{
+	story.RunCourses(t, append([]string{"FORWARD_UNKNOWN_MAX=0"}, askingTheService.Environ...), map[string]story.Course{
 		"done after the second": {
-			posts: repliesWith(502, 504), lookup: repliesWith(404, 404, 204),
-			requests: []string{"a #1 502", notDone, notDone, "a #2 504", "a lookup 204", "a lookup 204"},
+			Posts: story.RepliesWith(502, 504), Lookup: story.RepliesWith(404, 404, 204),
+			Requests: []string{"a #1 502", notDone, notDone, "a #2 504", "a lookup 204", "a lookup 204"},
 		},
-		"a failure needs none": {posts: repliesWith(502, 404, 200), requests: []string{"a #1 502", notDone, notDone, "a #2 404", "a #3 200"}},
-		"a 500 needs one":      {posts: repliesWith(500, 200), requests: []string{"a #1 500", notDone, notDone, "a #2 200"}},
+		"a failure needs none": {Posts: story.RepliesWith(502, 404, 200), Requests: []string{"a #1 502", notDone, notDone, "a #2 404", "a #3 200"}},
+		"a 500 needs one":      {Posts: story.RepliesWith(500, 200), Requests: []string{"a #1 500", notDone, notDone, "a #2 200"}},
 		"beyond FORWARD_UNKNOWN_MAX": {
-			posts:    repliesWith(502, 504, 502, 200),
-			requests: []string{"a #1 502", notDone, notDone, "a #2 504", notDone, notDone, "a #3 502", notDone, notDone, "a #4 200"},
+			Posts:    story.RepliesWith(502, 504, 502, 200),
+			Requests: []string{"a #1 502", notDone, notDone, "a #2 504", notDone, notDone, "a #3 502", notDone, notDone, "a #4 200"},
 		},
 		"the count of lookups stays in the wait queue": {
-			settings: []string{"RETRY_BACKOFF=10s,1m"}, posts: repliesWith(502, 400), lookup: repliesWith(500, 500, 404),
-			requests: []string{"a #1 502", "a lookup 500", "a lookup 500 +10s..14s", "a lookup 404 +1m..74s", notDone, "a #2 400"},
-			reason:   "rejected", headers: amqp.Table{strings.TrimPrefix(republish.LookupsHeader, republish.HeaderPrefix): nil},
+			Settings: []string{"RETRY_BACKOFF=10s,1m"}, Posts: story.RepliesWith(502, 400), Lookup: story.RepliesWith(500, 500, 404),
+			Requests: []string{"a #1 502", "a lookup 500", "a lookup 500 +10s..14s", "a lookup 404 +1m..74s", notDone, "a #2 400"},
+			Reason:   "rejected", Headers: amqp.Table{strings.TrimPrefix(republish.LookupsHeader, republish.HeaderPrefix): nil},
 		},
 	})
 }
@@ -189,7 +181,7 @@ func TestEachUnknownOutcomeHasItsOwnLookup(t *testing.T) {
 // A claim that was still renewed would keep the message busy for ever.
 func TestAStoreOutageDuringALookupLeavesNoClaimBehind(t *testing.T) {
 	world.Run(t, askingTheService, func(_ *testing.T, w *world.World) {
-		w.Script("a", repliesWith(502, 404, 200)...)
+		w.Script("a", story.RepliesWith(502, 404, 200)...)
 		w.HandleGet(func(r world.Request) world.Reply {
 			if r.ID == "a" && r.Earlier == 0 {
 				w.SetStoreDown(true)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -23,7 +24,7 @@ func TestAPageThatAnswersLookupsDoesNotPassForDone(t *testing.T) {
 		"begins right before it": func(_ bool, lookups int32) bool { return lookups == 1 },
 	} {
 		world.RunCase(t, name, askingTheService, func(_ *testing.T, w *world.World) {
-			w.Script("a", repliesWith(502, 204)...)
+			w.Script("a", story.RepliesWith(502, 204)...)
 			w.Start("first")
 			w.Publish("a")
 			w.AwaitRequest("a", 1)
@@ -61,7 +62,7 @@ func TestOnlyTheServicesOwnFresh404MeansNotDone(t *testing.T) {
 		"done, but cached": {[]world.Reply{aged(200, "7")}, []string{"a lookup 200", "a lookup 200"}},
 	} {
 		world.RunCase(t, name, askingTheService, func(_ *testing.T, w *world.World) {
-			w.Script("a", repliesWith(502, 204)...)
+			w.Script("a", story.RepliesWith(502, 204)...)
 			w.ScriptLookup("a", c.lookups...)
 			w.Start("first", "FORWARD_STATUS_DONE=204")
 			w.Publish("a")
@@ -77,7 +78,7 @@ func TestOnlyTheServicesOwnFresh404MeansNotDone(t *testing.T) {
 func TestALookupWhose404IsAlwaysAStockPageWorksWithAWarning(t *testing.T) {
 	world.Run(t, askingTheService, func(_ *testing.T, w *world.World) {
 		w.HandleGet(world.Always(stockNotFound))
-		w.Script("a", repliesWith(502, 204)...)
+		w.Script("a", story.RepliesWith(502, 204)...)
 		w.Start("first")
 		w.Publish("a")
 		time.Sleep(time.Minute)
@@ -88,41 +89,21 @@ func TestALookupWhose404IsAlwaysAStockPageWorksWithAWarning(t *testing.T) {
 	})
 }
 
-// Traefik answers like any Go program while it has no route to a stopped container.
-func TestA404IsInconclusiveWhileTheHealthPathFails(t *testing.T) {
-	options := withQuickRetries(frontHealth, "FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=http://"+frontAddress+"/lookup/{id}")
-	runBehind(t, "no route", likeTraefik, options, func(w *world.World, f *front) {
-		w.Script("a", world.Reply{Drop: true}, world.Reply{})
-		w.ScriptLookup("a", world.Reply{Status: 200})
-		startProven(w)
-		w.Publish("a")
-		time.Sleep(time.Second)
-
-		f.intercept(func(*http.Request) *world.Reply { return &world.Reply{Status: 404, Body: "404 page not found\n"} })
-		time.Sleep(time.Minute)
-		f.intercept(nil)
-		time.Sleep(time.Minute)
-
-		w.WantRequests("before #1 200", "a #1 unanswered", "a lookup 200", "a lookup 200")
-		w.WantFinished()
-	})
-}
-
 func TestAPageThatAnswersLookupsEndsNoJob(t *testing.T) {
-	world.Run(t, withJobs, func(_ *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs, func(_ *testing.T, w *world.World) {
 		w.Script("a", world.Accept)
 		w.Start("first", "FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL="+world.LookupURL, "FORWARD_WORK_CONCURRENCY=1", "RETRY_BACKOFF=30s")
 		w.Publish("a")
 		w.Until(time.Second)
 		w.Publish("b")
 
-		w.HandleGet(world.Always(signInPage))
+		w.HandleGet(world.Always(story.SignInPage))
 		w.Until(15 * time.Minute)
 		w.Want("requests beyond the job limit", len(w.Requests("b")), 0)
 
 		w.Job("a", 1).WantReport("done", http.StatusNoContent)
 		w.Until(17 * time.Minute)
-		wantJobsSettled(w)
+		story.WantJobsSettled(w)
 	})
 }
 
@@ -132,10 +113,10 @@ func TestAPageThatFitsBetweenTheControlsDecidesNothing(t *testing.T) {
 		requests int
 		settings []string
 	}{
-		"200 for missing work":  {repliesWith(200, 404), 2, nil},
-		"404 for saved work":    {repliesWith(404, 200), 1, nil},
-		"200 under a slow rate": {repliesWith(200, 404), 2, []string{"FORWARD_RATE=0.5"}},
-		"404 under a slow rate": {repliesWith(404, 200), 1, []string{"FORWARD_RATE=0.5"}},
+		"200 for missing work":  {story.RepliesWith(200, 404), 2, nil},
+		"404 for saved work":    {story.RepliesWith(404, 200), 1, nil},
+		"200 under a slow rate": {story.RepliesWith(200, 404), 2, []string{"FORWARD_RATE=0.5"}},
+		"404 under a slow rate": {story.RepliesWith(404, 200), 1, []string{"FORWARD_RATE=0.5"}},
 	} {
 		world.RunCase(t, name, askingTheService, func(_ *testing.T, w *world.World) {
 			var requests atomic.Int32

@@ -6,6 +6,7 @@ import (
 
 	"rabbitonce/proxy/deadletters/redrive"
 	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -27,11 +28,11 @@ func TestUnknownOutcomeOutlivesItsRecord(t *testing.T) {
 			want:  []string{"a #1 401", "a #1 401", "a #2 200"},
 		},
 		"a lookup finds it done": {
-			environ: withLookup, first: 504, lookup: 200, warnings: 1,
+			environ: story.WithLookup, first: 504, lookup: 200, warnings: 1,
 			want: []string{"a #1 504", "a lookup 200", "a lookup 200"},
 		},
 		"a lookup ends the doubt": {
-			environ: withLookup, first: 504, lookup: 404, warnings: 1,
+			environ: story.WithLookup, first: 504, lookup: 404, warnings: 1,
 			want: []string{"a #1 504", "a lookup 404", "a lookup 404", "a #1 401", "a #2 200"},
 		},
 	} {
@@ -72,13 +73,13 @@ func TestARedriveIsFlaggedAfterALostRecord(t *testing.T) {
 // The store fails before the claim, so the message leaves through a wait queue ahead of the consumer timeout.
 func TestAWaitedCopyThatWasNeverSentIsNotFlagged(t *testing.T) {
 	world.Run(t, world.Options{Broker: fakebroker.Options{Version: "4.0.5"}}, func(_ *testing.T, w *world.World) {
-		setPolicy(w, object{"consumer-timeout": 300_000, "delivery-limit": 3})
-		before := w.Start("before", withManagement)
+		story.SetPolicy(w, story.Definition{"consumer-timeout": 300_000, "delivery-limit": 3})
+		before := w.Start("before", story.WithManagement)
 		time.Sleep(time.Second)
 		w.SetStoreDown(true)
 		w.Publish("a")
 		time.Sleep(10 * time.Minute)
-		w.Want("has waited", before.Metric(movedToWaitQueues) > 0, true)
+		w.Want("has waited", before.Metric(story.MovedToWaitQueues) > 0, true)
 		before.Stop()
 
 		w.SetStoreDown(false)

@@ -16,6 +16,7 @@ import (
 
 	"rabbitonce/proxy/test/kit/fakebroker"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -116,7 +117,7 @@ func TestAFailedSearchCostsNothingAndCheckSaysWhy(t *testing.T) {
 	} {
 		world.RunCase(t, name, seeking(), func(t *testing.T, w *world.World) {
 			c.serve(w)
-			setPolicy(w, object{"max-length": 1000})
+			story.SetPolicy(w, story.Definition{"max-length": 1000})
 			w.Publish("a")
 
 			began := time.Now()
@@ -231,7 +232,7 @@ func TestPoliciesAreFoundInACluster(t *testing.T) {
 func TestAFoundAPIComesAndGoesWithoutAWarning(t *testing.T) {
 	world.Run(t, seeking(), func(t *testing.T, w *world.World) {
 		w.Declare("expired", nil)
-		setPolicy(w, object{"message-ttl": 600_000, "dead-letter-exchange": "", "dead-letter-routing-key": "expired"})
+		story.SetPolicy(w, story.Definition{"message-ttl": 600_000, "dead-letter-exchange": "", "dead-letter-routing-key": "expired"})
 		w.SetDown(world.ManagementAddress, true)
 		r := w.Start("first")
 		time.Sleep(10 * time.Minute)
@@ -284,12 +285,12 @@ func TestFoundPoliciesLeaveASoundSetupQuiet(t *testing.T) {
 			w.Declare("failed", nil)
 			w.Broker.DeclareExchange("dlx", "direct")
 			w.Broker.Bind("dlx", "order.placed", "failed")
-			setPolicy(w, object{"dead-letter-exchange": "dlx"})
+			story.SetPolicy(w, story.Definition{"dead-letter-exchange": "dlx"})
 		}},
 		"the default delivery limit on the dead-letter queue": {"4.3.6", func(*world.World) {}},
 		"a long TTL and expiry on the dead-letter queue": {"3.10.8", func(w *world.World) {
 			twoWeeks := (14 * 24 * time.Hour).Milliseconds()
-			periods := object{"message-ttl": twoWeeks, "expires": twoWeeks}
+			periods := story.Definition{"message-ttl": twoWeeks, "expires": twoWeeks}
 			w.Broker.SetPolicy(fakebroker.Policy{Name: "p", Pattern: `\.dead$`, Definition: periods})
 		}},
 		"a pattern that cannot be evaluated": {"3.10.8", func(w *world.World) {
@@ -315,7 +316,7 @@ func TestFoundPoliciesLeaveASoundSetupQuiet(t *testing.T) {
 			w.WantLogged(1, policiesFound)
 			w.Want("warnings", warningsOf(w), []string(nil))
 
-			w.Start("asked", withManagement)
+			w.Start("asked", story.WithManagement)
 			time.Sleep(time.Minute)
 			must.Equal(t, "a replica with the address warns", true, len(warningsOf(w)) > 0)
 		})
@@ -333,19 +334,19 @@ func TestFoundPoliciesStopNoQueueThatDropsMessages(t *testing.T) {
 	for name, c := range map[string]struct {
 		settings []string
 		pattern  string
-		policy   object
+		policy   story.Definition
 		warning  string
 	}{
-		"a full dead-letter queue": {nil, "^orders", object{"max-length": 20}, "a dead letter that arrives in the full queue"},
-		"the same with an address": {[]string{withManagement}, "^orders", object{"max-length": 20}, "deletes the oldest"},
-		"dead letters that expire": {nil, "^orders", object{"message-ttl": 3_600_000}, "dead letters are kept for only 1h"},
+		"a full dead-letter queue": {nil, "^orders", story.Definition{"max-length": 20}, "a dead letter that arrives in the full queue"},
+		"the same with an address": {[]string{story.WithManagement}, "^orders", story.Definition{"max-length": 20}, "deletes the oldest"},
+		"dead letters that expire": {nil, "^orders", story.Definition{"message-ttl": 3_600_000}, "dead letters are kept for only 1h"},
 		"rejects that reach no queue": {
-			[]string{"DEADLETTER_MODE=reject", "FORWARD_ON_UNKNOWN=retry"}, "^orders$", object{"message-ttl": 600_000}, "has no dead-letter",
+			[]string{"DEADLETTER_MODE=reject", "FORWARD_ON_UNKNOWN=retry"}, "^orders$", story.Definition{"message-ttl": 600_000}, "has no dead-letter",
 		},
 		"a delay under ORDERING": {
 			[]string{"ORDERING=queue", "FORWARD_ON_UNKNOWN=retry"},
 			"^orders$",
-			object{"message-ttl": 600_000, "delayed-retry-type": "all", "delayed-retry-min": 1000},
+			story.Definition{"message-ttl": 600_000, "delayed-retry-type": "all", "delayed-retry-min": 1000},
 			"breaks ORDERING",
 		},
 	} {
@@ -362,7 +363,7 @@ func TestFoundPoliciesStopNoQueueThatDropsMessages(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 
-			must.Equal(t, "good messages that are done", 50, countSuccesses(w))
+			must.Equal(t, "good messages that are done", 50, story.CountSuccesses(w))
 			must.Contain(t, fmt.Sprint(warningsOf(w)), c.warning)
 			must.Omit(t, fmt.Sprint(warningsOf(w)), "holds dead letters back", "action=refuse")
 		})
@@ -371,7 +372,7 @@ func TestFoundPoliciesStopNoQueueThatDropsMessages(t *testing.T) {
 
 func TestAFoundLimitOfTheDeadLetterQueueAloneKeepsItsOldest(t *testing.T) {
 	world.Run(t, seeking(), func(_ *testing.T, w *world.World) {
-		w.Broker.SetPolicy(fakebroker.Policy{Name: "p", Pattern: `\.dead$`, Definition: object{"max-length": 2}})
+		w.Broker.SetPolicy(fakebroker.Policy{Name: "p", Pattern: `\.dead$`, Definition: story.Definition{"max-length": 2}})
 		w.Handle(rejectBad)
 		w.Start("first")
 
@@ -385,11 +386,11 @@ func TestAFoundLimitOfTheDeadLetterQueueAloneKeepsItsOldest(t *testing.T) {
 }
 
 func TestAFullDeadLetterQueueStopsASourceThatRefusesMessagesOnlyWithAnAddress(t *testing.T) {
-	for name, options := range map[string]world.Options{"found": seeking(), "configured": seeking(withManagement)} {
+	for name, options := range map[string]world.Options{"found": seeking(), "configured": seeking(story.WithManagement)} {
 		options.Arguments = amqp.Table{"x-overflow": "reject-publish"}
 
 		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {
-			w.Broker.SetPolicy(fakebroker.Policy{Name: "p", Pattern: ".*", Definition: object{"max-length": 5}})
+			w.Broker.SetPolicy(fakebroker.Policy{Name: "p", Pattern: ".*", Definition: story.Definition{"max-length": 5}})
 			w.Handle(rejectBad)
 			r := w.Start("first", "PREFETCH=8")
 
@@ -408,7 +409,7 @@ func TestAFullDeadLetterQueueStopsASourceThatRefusesMessagesOnlyWithAnAddress(t 
 
 func TestThePageIsNotGreenWhileFullQueuesOfItsOwnStopTheSource(t *testing.T) {
 	world.Run(t, seeking("PREFETCH=8"), func(t *testing.T, w *world.World) {
-		w.Broker.SetPolicy(fakebroker.Policy{Name: "p", Pattern: `^orders\.`, Definition: object{"max-length": 2}})
+		w.Broker.SetPolicy(fakebroker.Policy{Name: "p", Pattern: `^orders\.`, Definition: story.Definition{"max-length": 2}})
 		w.Handle(rejectBad)
 		r := w.Start("first")
 
@@ -420,40 +421,40 @@ func TestThePageIsNotGreenWhileFullQueuesOfItsOwnStopTheSource(t *testing.T) {
 
 		for range 20 {
 			time.Sleep(time.Minute)
-			must.Equal(t, "good messages wait", true, countSuccesses(w) < pairs)
+			must.Equal(t, "good messages wait", true, story.CountSuccesses(w) < pairs)
 
-			header, _, _ := strings.Cut(statusPageOf(r), "</header>")
+			header, _, _ := strings.Cut(story.StatusPageOf(r), "</header>")
 			must.Omit(t, header, `class="mark ok"`, `class="mark info"`)
-			must.Contain(t, noticeNamed(r, "dead-letter-publishing").Said, "orders.dead seems full")
+			must.Contain(t, story.ShownNotice(r, "dead-letter-publishing").Said, "orders.dead seems full")
 		}
 	})
 }
 
 func TestARedriveKeepsWithinAFoundLimit(t *testing.T) {
 	world.Run(t, seeking(), func(t *testing.T, w *world.World) {
-		setPolicy(w, object{"max-length": 50})
+		story.SetPolicy(w, story.Definition{"max-length": 50})
 		w.Declare(world.DeadLetterQueue, nil)
 		all := addRecentDeadLetters(w, 200)
 		w.Handle(world.Always(world.Reply{Delay: 4 * time.Second}))
-		startSettled(w, "first")
+		story.StartSettled(w, "first")
 
 		w.Want("the exit code", w.Command("redrive", world.Queue).Code, 0)
 		time.Sleep(10 * time.Minute)
-		must.Equal(t, "done", len(all), countSuccesses(w))
+		must.Equal(t, "done", len(all), story.CountSuccesses(w))
 	})
 }
 
 func TestGoodMessagesBehindInvalidOnesOutliveAFoundTTL(t *testing.T) {
 	for _, ttl := range []time.Duration{2 * time.Minute, 10 * time.Minute} {
 		world.RunCase(t, ttl.String(), seeking(), func(t *testing.T, w *world.World) {
-			setPolicy(w, object{"message-ttl": ttl.Milliseconds()})
+			story.SetPolicy(w, story.Definition{"message-ttl": ttl.Milliseconds()})
 			w.Handle(rejectBad)
 			w.Publish(world.IDs("bad", 100)...)
 			w.Publish(world.IDs("good", 50)...)
 
 			w.Start("first")
 			time.Sleep(time.Hour)
-			must.Equal(t, "good messages that are done", 50, countSuccesses(w))
+			must.Equal(t, "good messages that are done", 50, story.CountSuccesses(w))
 			must.Equal(t, "drops", 0, len(w.Broker.Drops()))
 		})
 	}
@@ -478,7 +479,7 @@ func TestWarningsThatOnlyTheAPICanEndSaySo(t *testing.T) {
 
 		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {
 			w.Declare("parked", nil)
-			setPolicy(w, object{"delivery-limit": -1})
+			story.SetPolicy(w, story.Definition{"delivery-limit": -1})
 			w.SetDown(world.ManagementAddress, true)
 			r := w.Start("first")
 			time.Sleep(time.Minute)

@@ -10,6 +10,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -48,7 +49,7 @@ func TestMessagesWithoutAnIDBecomeDeadLetters(t *testing.T) {
 	options := world.Options{Written: func(change dedup.Written) { written = append(written, change.Key) }}
 	world.Run(t, options, func(_ *testing.T, w *world.World) {
 		w.Start("first", idSources, "FORWARD_BRAKE_AFTER=0")
-		deliver(w, append(messagesWithoutID(), messagesWithoutID()...)...)
+		story.Deliver(w, append(messagesWithoutID(), messagesWithoutID()...)...)
 		w.Close()
 		isOwn := func(key string) bool {
 			return strings.Contains(key, "%from=probe:") || strings.Contains(key, ":%marker:")
@@ -57,7 +58,7 @@ func TestMessagesWithoutAnIDBecomeDeadLetters(t *testing.T) {
 		copies := map[string]int{}
 		for _, m := range w.Broker.Messages(world.DeadLetterQueue) {
 			copies[string(m.Body)]++
-			wantAddedHeaders(w, m, amqp.Table{"reason": "missing-id", "attempts": int64(0), "dead-id": nil, "status": nil, "response": nil})
+			story.WantAddedHeaders(w, m, amqp.Table{"reason": "missing-id", "attempts": int64(0), "dead-id": nil, "status": nil, "response": nil})
 		}
 		for _, m := range messagesWithoutID() {
 			w.Want("dead letters of "+string(m.Body), copies[string(m.Body)], 2)
@@ -70,8 +71,8 @@ func TestMessagesWithoutAnIDBecomeDeadLetters(t *testing.T) {
 func TestMessagesWithoutAnIDAreHashedOrForwardedOnRequest(t *testing.T) {
 	for policy, want := range map[string]struct{ Requests, KeyLength, Flagged int }{"hash": {1, 64, 0}, "forward": {2, 0, 2}} {
 		t.Run(policy, func(t *testing.T) {
-			runUnbraked(t, []string{idSources, "DEDUP_ON_MISSING_ID=" + policy}, func(w *world.World, _ *world.Replica) {
-				deliver(w, append(messagesWithoutID(), messagesWithoutID()...)...)
+			story.RunUnbraked(t, []string{idSources, "DEDUP_ON_MISSING_ID=" + policy}, func(w *world.World, _ *world.Replica) {
+				story.Deliver(w, append(messagesWithoutID(), messagesWithoutID()...)...)
 				for _, m := range messagesWithoutID() {
 					var got struct{ Requests, KeyLength, Flagged int }
 					for _, r := range w.Requests() {
@@ -94,10 +95,10 @@ func TestPlaceholderValuesAreNoIDs(t *testing.T) {
 	values := []string{zero, "{" + zero + "}", "URN:UUID:" + zero, strings.Repeat("0", 32), "undefined", "NULL", "None", "nil", "NaN", "[object Object]"}
 	for policy, outcome := range map[string]string{"deadletter": "dead_letter", "hash": "done"} {
 		t.Run(policy, func(t *testing.T) {
-			runUnbraked(t, []string{idSources, "DEDUP_ON_MISSING_ID=" + policy, "ORDERING=key:header:x-id"}, func(w *world.World, r *world.Replica) {
+			story.RunUnbraked(t, []string{idSources, "DEDUP_ON_MISSING_ID=" + policy, "ORDERING=key:header:x-id"}, func(w *world.World, r *world.Replica) {
 				for _, v := range values {
 					for n := range 2 {
-						deliver(w, amqp.Publishing{MessageId: v, Headers: amqp.Table{"x-id": v}, Body: fmt.Appendf(nil, `{"id":%q,"n":%d}`, v, n)})
+						story.Deliver(w, amqp.Publishing{MessageId: v, Headers: amqp.Table{"x-id": v}, Body: fmt.Appendf(nil, `{"id":%q,"n":%d}`, v, n)})
 					}
 					w.WantLogged(2, "", "value="+v)
 				}
@@ -108,7 +109,7 @@ func TestPlaceholderValuesAreNoIDs(t *testing.T) {
 }
 
 func TestTheDeadLetterSaysWhyNoIDWasFound(t *testing.T) {
-	runUnbraked(t, []string{"DEDUP_ID_FROM=json:/messageId,header:X-Shopify-Webhook-Id", "LOG_LEVEL=debug"}, func(w *world.World, _ *world.Replica) {
+	story.RunUnbraked(t, []string{"DEDUP_ID_FROM=json:/messageId,header:X-Shopify-Webhook-Id", "LOG_LEVEL=debug"}, func(w *world.World, _ *world.Replica) {
 		causes := map[string]string{
 			`{"messageId":"a","price":NaN}`: "no JSON at byte 26: NaN",
 			`{"n":1,"MessageId":"private"}`: "there is `MessageId`: case counts",
@@ -122,7 +123,7 @@ func TestTheDeadLetterSaysWhyNoIDWasFound(t *testing.T) {
 			strings.Repeat("[", 10_001):     "deeper than 10,000",
 		}
 		for body := range causes {
-			deliver(w, amqp.Publishing{Body: []byte(body), Headers: amqp.Table{"x-shopify-webhook-id": "private"}})
+			story.Deliver(w, amqp.Publishing{Body: []byte(body), Headers: amqp.Table{"x-shopify-webhook-id": "private"}})
 		}
 		w.WantDeadLetters(slices.Repeat([]string{"missing-id"}, len(causes))...)
 		for _, m := range w.Broker.Messages(world.DeadLetterQueue) {
@@ -144,7 +145,7 @@ func TestAHeaderThatLooksLikeTheIDIsNamedInPlaceOfTheHash(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 
-			for place, text := range map[string]string{"dead letter": firstDeadLetterHeaders(w), "log": fmt.Sprint(w.Logs())} {
+			for place, text := range map[string]string{"dead letter": story.FirstDeadLetterHeaders(w), "log": fmt.Sprint(w.Logs())} {
 				w.Want("the "+place+" names the header", strings.Contains(text, remedy), isNamed)
 				w.Want("the "+place+" suggests the hash", strings.Contains(text, "DEDUP_ON_MISSING_ID=hash"), !isNamed)
 			}

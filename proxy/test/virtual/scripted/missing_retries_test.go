@@ -9,6 +9,7 @@ import (
 	"rabbitonce/proxy/status"
 	"rabbitonce/proxy/test/kit/fakebroker"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -154,7 +155,7 @@ func TestTheRemedyForMissingRetriesFitsTheStore(t *testing.T) {
 			r := loseRetries(w, "a")
 			w.Until(10 * time.Minute)
 
-			remedy := shownNotice(r, "missing-retries").Remedy
+			remedy := story.ShownNotice(r, "missing-retries").Remedy
 			must.Contain(t, remedy.String(), c.advised)
 			must.Omit(t, remedy.String(), c.refused)
 

@@ -8,14 +8,8 @@ import (
 
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
-)
-
-const (
-	noticeEnded = "a notice has ended"
-
-	noticeRound    = 5 * time.Second           // within which the log has a notice
-	noticeDebounce = time.Minute + noticeRound // within which it has the end
 )
 
 // exportedNotices returns the labels of each series of the metric.
@@ -50,12 +44,12 @@ func TestANoticeIsLoggedAndExportedFromItsBeginningToItsEnd(t *testing.T) {
 		w.WantLogged(2, unreachable, "level=WARN")
 
 		w.SetDown(world.ServiceAddress, false)
-		time.Sleep(3 * noticeRound)
+		time.Sleep(3 * story.NoticeRound)
 		w.Want("series", len(exportedNotices(t, r)), 0)
-		w.WantLogged(0, noticeEnded)
+		w.WantLogged(0, story.NoticeEnded)
 
-		time.Sleep(noticeDebounce)
-		w.WantLogged(1, noticeEnded, "level=INFO", "queue=orders", "notice=service", "was="+unreachable)
+		time.Sleep(story.NoticeDebounce)
+		w.WantLogged(1, story.NoticeEnded, "level=INFO", "queue=orders", "notice=service", "was="+unreachable)
 	})
 }
 
@@ -81,7 +75,7 @@ func TestLongRequestsAreInformationUntilOneTimesOut(t *testing.T) {
 		w.WantLogged(0, "", "level=WARN", "notice=hanging")
 
 		w.Until(10*time.Minute + time.Second)
-		must.Omit(t, statusPageOf(r), `"top"><span class="mark ok`)
+		must.Omit(t, story.StatusPageOf(r), `"top"><span class="mark ok`)
 
 		w.Until(11 * time.Minute)
 		w.WantLogged(1, "does not answer them", "level=WARN", "notice=hanging")
@@ -98,10 +92,10 @@ func TestTroubleBetweenTwoRoundsIsLogged(t *testing.T) {
 
 		w.Handle(world.Always(world.Reply{}))
 		w.Publish("good")
-		w.Until(noticeRound - time.Second)
+		w.Until(story.NoticeRound - time.Second)
 
-		r.WantMetric(brakeMetric, 0)
-		w.WantLogged(1, brakeOnForRetries, "level=WARN")
+		r.WantMetric(story.BrakeMetric, 0)
+		w.WantLogged(1, story.BrakeOnForRetries, "level=WARN")
 	})
 
 	world.RunCase(t, "the service", world.Options{}, func(_ *testing.T, w *world.World) {
@@ -112,7 +106,7 @@ func TestTroubleBetweenTwoRoundsIsLogged(t *testing.T) {
 		w.Publish("a")
 		w.Until(1100 * time.Millisecond)
 		w.SetDown(world.ServiceAddress, false)
-		w.Until(noticeRound - time.Second)
+		w.Until(story.NoticeRound - time.Second)
 
 		w.WantLogged(1, "waiting", "level=WARN", "part=service")
 		w.WantLogged(1, "up", "part=service")
@@ -145,34 +139,7 @@ func TestCheckDoesNotWarnOfInformation(t *testing.T) {
 		}
 
 		report := w.Command("check").Stdout
-		must.Contain(t, report, skippedInARow)
+		must.Contain(t, report, story.SkippedInARow)
 		must.Omit(t, report, "warn  process")
-	})
-}
-
-func TestANewErrorUnderTheSameHeadlineIsLogged(t *testing.T) {
-	runSearch(t, "of the search", func(w *world.World, app *searchApp) {
-		app.startWithWitness()
-		app.set(searchFaults{echoes: true})
-		w.Publish("tested")
-		time.Sleep(7 * time.Minute)
-
-		app.set(searchFaults{ignoresFilter: true})
-		time.Sleep(time.Minute)
-		w.WantLogged(2, untrustedSearch)
-	})
-}
-
-func TestAReplicaThatStartsKnowsThatAMessageWaitsForTheSearch(t *testing.T) {
-	runSearch(t, "in a wait queue", func(w *world.World, app *searchApp) {
-		r := app.startWithWitness("RETRY_BACKOFF=1h")
-		app.set(searchFaults{empty: true})
-		w.Publish("undone")
-		time.Sleep(6 * time.Minute)
-
-		r.Stop()
-		r = r.StartAgain("RETRY_BACKOFF=1h")
-		time.Sleep(time.Minute)
-		r.WantMetric(`rabbitonce_notice{name="search"}`, 1)
 	})
 }

@@ -9,16 +9,17 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
 // At debug there is one line for each delivery, with its ID and how it ended, and never its body.
 func TestEachDeliveryIsLoggedOnce(t *testing.T) {
 	t.Run("debug", func(t *testing.T) {
-		runUnbraked(t, []string{"LOG_LEVEL=debug"}, func(w *world.World, _ *world.Replica) {
+		story.RunUnbraked(t, []string{"LOG_LEVEL=debug"}, func(w *world.World, _ *world.Replica) {
 			w.Script("bad", world.Reply{Status: 418})
 			for _, id := range []string{"good", "line\r\nbreak", "bad", "", "é\xff", "good"} {
-				deliver(w, world.Message(id))
+				story.Deliver(w, world.Message(id))
 			}
 			var fates []string
 			for _, l := range w.Logged("", "level=DEBUG", "queue=orders") {
@@ -31,9 +32,9 @@ func TestEachDeliveryIsLoggedOnce(t *testing.T) {
 		})
 	})
 	t.Run("warn", func(t *testing.T) {
-		runUnbraked(t, []string{"LOG_LEVEL=warn"}, func(w *world.World, _ *world.Replica) {
+		story.RunUnbraked(t, []string{"LOG_LEVEL=warn"}, func(w *world.World, _ *world.Replica) {
 			w.Script("bad", world.Reply{Status: 418})
-			deliver(w, world.Message("bad"))
+			story.Deliver(w, world.Message("bad"))
 			w.WantLogged(1, "", "id=bad")
 			w.WantLogged(1, "", "level=WARN", "id=bad", "queue=orders", "reason=rejected", "attempts=1", "status=418")
 			w.WantLogged(len(w.Logs()), "", "level=WARN")
@@ -51,9 +52,9 @@ func TestTheBrakeNamesWhatAStatusMayMean(t *testing.T) {
 		422: {"CSRF", "exempt the route"},
 	} {
 		t.Run(fmt.Sprint(code), func(t *testing.T) {
-			runUnbraked(t, []string{"FORWARD_BRAKE_AFTER=1"}, func(w *world.World, _ *world.Replica) {
+			story.RunUnbraked(t, []string{"FORWARD_BRAKE_AFTER=1"}, func(w *world.World, _ *world.Replica) {
 				w.Handle(world.Always(world.Reply{Status: code, Header: http.Header{"Location": {"/login;jsessionid=1?token=2"}}}))
-				deliver(w, world.Message("a"))
+				story.Deliver(w, world.Message("a"))
 				w.WantText(fmt.Sprint("the warnings after ", code), fmt.Sprint(w.Logged("", "level=WARN")), words...)
 			})
 		})
@@ -62,7 +63,7 @@ func TestTheBrakeNamesWhatAStatusMayMean(t *testing.T) {
 
 // Each series is there before its first event, so that a rate over the first is right. None comes or goes with messages.
 func TestSeriesExistFromTheStart(t *testing.T) {
-	runUnbraked(t, []string{"FORWARD_CONCURRENCY=2", "PREFETCH=5"}, func(w *world.World, r *world.Replica) {
+	story.RunUnbraked(t, []string{"FORWARD_CONCURRENCY=2", "PREFETCH=5"}, func(w *world.World, r *world.Replica) {
 		time.Sleep(time.Second)
 		for selector, values := range map[string]string{
 			"deliveries_total{outcome":      "done unrecorded duplicate dead_letter parked returned",
@@ -107,7 +108,7 @@ func TestSeriesExistFromTheStart(t *testing.T) {
 }
 
 func TestAnIdleReplicaNoticesAStoreOutage(t *testing.T) {
-	runUnbraked(t, []string{"READY_REQUIRES=store"}, func(w *world.World, r *world.Replica) {
+	story.RunUnbraked(t, []string{"READY_REQUIRES=store"}, func(w *world.World, r *world.Replica) {
 		time.Sleep(time.Minute)
 		w.SetStore(world.StoreDown)
 		time.Sleep(15 * time.Second)
@@ -130,7 +131,7 @@ func TestMetricsCountEveryWayOutOnce(t *testing.T) {
 			"failing":     {3, []world.Reply{{Status: 500}}},
 			"fails-first": {4, []world.Reply{{Status: 500}, {}}},
 			"rejected":    {2, []world.Reply{{Status: 422}}},
-			"busy":        {2, []world.Reply{retryAfter(503, "1"), {}}},
+			"busy":        {2, []world.Reply{story.RetryAfter(503, "1"), {}}},
 			"cut":         {3, []world.Reply{{Drop: true}, {}}},
 		} {
 			for _, id := range world.IDs(kind, c.n) {

@@ -10,11 +10,12 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
 func TestObserveModeKeepsWhatAnInboxSkips(t *testing.T) {
-	settings := []string{idFromOrder, observeMode}
+	settings := []string{idFromOrder, story.ObserveMode}
 	sendBoth := func(s *topicShop, detailOfPaid string) {
 		s.send("order.placed", orderEvent("A-1", ""))
 		s.send("order.paid", orderEvent("A-1", detailOfPaid))
@@ -86,7 +87,7 @@ func TestObserveModeKeepsWhatAnInboxSkips(t *testing.T) {
 			s.send("order.updated", orderEvent("A-1", "again"))
 		}
 		s.Want("requests", len(s.Requests()), 32)
-		s.WantLogged(0, brakeOn)
+		s.WantLogged(0, story.BrakeOn)
 
 		r.Stop()
 		s.Start("corrected", idFromEvent)
@@ -110,7 +111,7 @@ func TestObserveModeKeepsWhatAnInboxSkips(t *testing.T) {
 	})
 
 	runTopicShop(t, "the dead-letter queue is full", settings, func(s *topicShop) {
-		makeRoom := blockDeadLetterQueue(s.World)
+		makeRoom := story.BlockDeadLetterQueue(s.World)
 		s.Start("first")
 		sendBoth(s, "")
 		time.Sleep(5 * time.Minute)
@@ -138,7 +139,7 @@ func TestObserveModeKeepsWhatAnInboxSkips(t *testing.T) {
 
 		s.WantRequests("A-1 #1 204", "A-1 #1 flagged 204")
 		s.WantFinished()
-		s.WantText("the page", statusPageOf(r), "messages share an ID", "no copy is kept")
+		s.WantText("the page", story.StatusPageOf(r), "messages share an ID", "no copy is kept")
 	})
 
 	runTopicShop(t, "true duplicates get no copy", settings, func(s *topicShop) {
@@ -157,7 +158,7 @@ func TestObserveModeKeepsWhatAnInboxSkips(t *testing.T) {
 }
 
 func TestACopyWhoseWorkMayBeDoneStaysOutOfTheRemedy(t *testing.T) {
-	settings := []string{idFromOrder, observeMode, "RETRY_BACKOFF=10s"}
+	settings := []string{idFromOrder, story.ObserveMode, "RETRY_BACKOFF=10s"}
 
 	// loseFirstAnswer does the work of the first request with a routing key, and drops the connection.
 	loseFirstAnswer := func(s *topicShop, key string, others func(world.Request) world.Reply) {
@@ -218,13 +219,13 @@ func TestACopyWhoseWorkMayBeDoneStaysOutOfTheRemedy(t *testing.T) {
 	})
 
 	runTopicShop(t, "a redelivery, whose copy waits for room", settings, func(s *topicShop) {
-		makeRoom := blockDeadLetterQueue(s.World)
+		makeRoom := story.BlockDeadLetterQueue(s.World)
 		r := s.Start("first")
 		s.send("order.placed", orderEvent("A-1", ""))
 		r.Stop()
 
 		s.send("order.paid", orderEvent("A-1", ""))
-		channel, hangUp := dialAsAnotherClient(s.t, s.World)
+		channel, hangUp := story.DialAsAnotherClient(s.t, s.World)
 		_, _, err := channel.Get(world.Queue, false)
 		must.Succeed(s.t, err)
 		hangUp()
@@ -255,7 +256,7 @@ func TestACopyWhoseWorkMayBeDoneStaysOutOfTheRemedy(t *testing.T) {
 
 func TestACopyNeitherStopsTheQueueNorRepeatsARequest(t *testing.T) {
 	const noCopy = "a conflict was sent, but the broker did not confirm its copy: acking it"
-	settings := []string{idFromOrder, observeMode}
+	settings := []string{idFromOrder, story.ObserveMode}
 
 	runTopicShop(t, "an alarm", settings, func(s *topicShop) {
 		const conflicts = 300
@@ -275,7 +276,7 @@ func TestACopyNeitherStopsTheQueueNorRepeatsARequest(t *testing.T) {
 	})
 
 	runTopicShop(t, "a restart while the dead-letter queue is full", settings, func(s *topicShop) {
-		blockDeadLetterQueue(s.World)
+		story.BlockDeadLetterQueue(s.World)
 		r := s.Start("first")
 		s.send("order.placed", orderEvent("A-1", ""))
 		s.send("order.paid", orderEvent("A-1", ""))
@@ -305,8 +306,8 @@ func losePublishes(w *world.World) {
 	const publishMethod, headerFrame, bodyFrame = 40, 2, 3
 	heartbeat := []byte{8, 0, 0, 0, 0, 0, 0, 0xCE}
 
-	editFrames(w, func(f clientFrame) []byte {
-		if f.isBasic(publishMethod) || f[0] == headerFrame || f[0] == bodyFrame {
+	story.EditFrames(w, func(f story.ClientFrame) []byte {
+		if f.IsBasic(publishMethod) || f[0] == headerFrame || f[0] == bodyFrame {
 			return heartbeat
 		}
 		return f
@@ -314,12 +315,12 @@ func losePublishes(w *world.World) {
 }
 
 func TestTheWarningOfSharedIDsIsLoggedOnceAnHour(t *testing.T) {
-	runTopicShop(t, "resends", []string{idFromOrder, observeMode}, func(s *topicShop) {
+	runTopicShop(t, "resends", []string{idFromOrder, story.ObserveMode}, func(s *topicShop) {
 		r := s.Start("first")
 		s.send("order.paid", orderEvent("A-1", "at 9"), orderEvent("A-1", "at 10"), orderEvent("A-1", "at 11"))
 		s.awaitDeadLetters()
 		s.WantLogged(1, conflictWarning, "same_body=false")
-		s.WantText("the page", statusPageOf(r), "to what names one event", "2 with another body")
+		s.WantText("the page", story.StatusPageOf(r), "to what names one event", "2 with another body")
 
 		time.Sleep(time.Hour)
 		s.send("order.paid", orderEvent("A-1", "at 12"))

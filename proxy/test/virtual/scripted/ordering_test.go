@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,29 +13,9 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
-
-// orderedBy makes every retry wait longer than RETRY_HOLD: without an order it would go through a wait queue.
-func orderedBy(ordering string, arguments amqp.Table) world.Options {
-	return world.Options{Arguments: arguments, Environ: []string{
-		"ORDERING=" + ordering, "FORWARD_TIMEOUT=5s", "DEDUP_LEASE=5s", "RETRY_BACKOFF=1s", "RETRY_HOLD=200ms", "PREFETCH=12", "FORWARD_BRAKE_AFTER=0",
-	}}
-}
-
-var singleActive = amqp.Table{"x-single-active-consumer": true}
-
-// wantInOrder wants the requests of these IDs one at a time in this order, with those of one ID next to each other.
-func wantInOrder(w *world.World, ids []string) {
-	var order []string
-	requests := w.Requests(ids...)
-	for i, r := range requests {
-		if order = append(order, r.ID); i > 0 && (requests[i-1].Ended.IsZero() || r.At.Before(requests[i-1].Ended)) {
-			order = append(order, r.ID+" began during the request before it")
-		}
-	}
-	w.Want("the order", slices.Compact(order), ids)
-}
 
 // troubledService takes 100 ms. It fails some messages twice, defers some, rejects order-10, and leaves the outcome of order-16 unknown.
 func troubledService(r world.Request) world.Reply {
@@ -52,15 +31,9 @@ func troubledService(r world.Request) world.Reply {
 	return reply
 }
 
-func cutFromBroker(w *world.World, replica string) {
-	for _, leg := range w.Net.Legs(replica, world.BrokerAddress) {
-		leg.Cut()
-	}
-}
-
 func TestOrderSurvivesRetriesRestartsAndLostConnections(t *testing.T) {
 	for _, kind := range []string{"quorum", "classic"} {
-		world.RunCase(t, kind, orderedBy("queue", amqp.Table{"x-queue-type": kind}), func(t *testing.T, w *world.World) {
+		world.RunCase(t, kind, story.OrderedBy("queue", amqp.Table{"x-queue-type": kind}), func(t *testing.T, w *world.World) {
 			w.Handle(troubledService)
 			orders := world.IDs("order", 60)
 			for i, id := range orders {
@@ -82,10 +55,10 @@ func TestOrderSurvivesRetriesRestartsAndLostConnections(t *testing.T) {
 				if id == "order-43" {
 					time.Sleep(time.Second / 2) // it waits for its next attempt
 				}
-				cutFromBroker(w, "third")
+				story.CutFromBroker(w, "third")
 			}
 			time.Sleep(time.Minute)
-			wantInOrder(w, orders)
+			story.WantInOrder(w, orders)
 			w.Want("requests of a duplicate", len(w.Requests("order-15")), 1)
 			w.WantDeadLetters("order-10 rejected", "missing-id")
 			w.Want("the first dead letter", w.Broker.Messages(world.DeadLetterQueue)[0].ID, "order-10")
@@ -97,7 +70,7 @@ func TestOrderSurvivesRetriesRestartsAndLostConnections(t *testing.T) {
 // A consumer that is cancelled before its messages are settled would let the broker send the next ones to a standby replica.
 func TestOrderSurvivesChangesOfTheActiveReplica(t *testing.T) {
 	for ordering, keys := range map[string][]string{"queue": {"order"}, "key:header:customer": {"order", "b", "c"}} {
-		world.RunCase(t, ordering, orderedBy(ordering, singleActive), func(t *testing.T, w *world.World) {
+		world.RunCase(t, ordering, story.OrderedBy(ordering, story.SingleActive), func(t *testing.T, w *world.World) {
 			w.Handle(troubledService)
 			w.Script("order-8", world.Reply{Delay: 4 * time.Second})
 			w.Script("order-30", world.Reply{Delay: 4 * time.Second})
@@ -112,10 +85,10 @@ func TestOrderSurvivesChangesOfTheActiveReplica(t *testing.T) {
 			w.AwaitRequest("order-20", 1)
 			replicas[1].Kill()
 			w.AwaitRequest("order-30", 1)
-			cutFromBroker(w, "third") // its request continues while the fourth has the message
+			story.CutFromBroker(w, "third") // its request continues while the fourth has the message
 			time.Sleep(2 * time.Minute)
 			for _, key := range keys {
-				wantInOrder(w, world.IDs(key, 40))
+				story.WantInOrder(w, world.IDs(key, 40))
 			}
 			w.Want("requests", fmt.Sprint(w.Requests("order-8", "order-30")), "[order-8 #1 200 order-30 #1 200]")
 			w.Want("the fourth found it busy", replicas[3].Metric(`rabbitonce_duplicates_total{kind="busy"}`) > 0, true)
@@ -136,7 +109,7 @@ func publishKeyed(w *world.World, n int, customers []string) {
 }
 
 func TestBlockedKeyHoldsUpNoOther(t *testing.T) {
-	world.Run(t, orderedBy("key:header:customer", nil), func(t *testing.T, w *world.World) {
+	world.Run(t, story.OrderedBy("key:header:customer", nil), func(t *testing.T, w *world.World) {
 		w.Handle(troubledService)
 		w.Script("blocked-0", world.Reply{Status: 503})
 		customers := []string{"a", "b", "c", "d", "blocked"}
@@ -148,7 +121,7 @@ func TestBlockedKeyHoldsUpNoOther(t *testing.T) {
 		w.Until(2 * time.Minute)
 		for _, customer := range customers {
 			w.WantDuration("the start of "+customer, w.Requests(customer + "-0")[0].At.Sub(w.Began), "0s..100ms") // the very first goes alone
-			wantInOrder(w, world.IDs(customer, 10))
+			story.WantInOrder(w, world.IDs(customer, 10))
 		}
 		w.WantFinished()
 	})
@@ -156,7 +129,7 @@ func TestBlockedKeyHoldsUpNoOther(t *testing.T) {
 
 // The broker has dropped the first replica, which does not know yet, and works on the messages that the second has too.
 func TestOrderSurvivesAReplicaThatIsCutOffWithoutNotice(t *testing.T) {
-	world.Run(t, orderedBy("queue", singleActive), func(t *testing.T, w *world.World) {
+	world.Run(t, story.OrderedBy("queue", story.SingleActive), func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Delay: time.Second}))
 		connected, drop := context.WithCancel(t.Context())
 		w.Net.Serve(world.BrokerAddress, func(conn net.Conn) {
@@ -177,14 +150,14 @@ func TestOrderSurvivesAReplicaThatIsCutOffWithoutNotice(t *testing.T) {
 		drop()
 		time.Sleep(time.Minute)
 		w.Want("the second found it busy", second.Metric(`rabbitonce_duplicates_total{kind="busy"}`) > 0, true)
-		wantInOrder(w, orders)
+		story.WantInOrder(w, orders)
 		w.WantOnce(orders...)
 		w.WantSettled()
 	})
 }
 
 func TestOrderedQueueIsHandedOverWhenItsServiceStops(t *testing.T) {
-	world.Run(t, orderedBy("queue", singleActive), func(t *testing.T, w *world.World) {
+	world.Run(t, story.OrderedBy("queue", story.SingleActive), func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Delay: 100 * time.Millisecond, Header: map[string][]string{"Connection": {"close"}}}))
 		w.ServeServiceAt("other:8080")
 		first := w.Start("first", "FORWARD_URL=http://other:8080/messages")
@@ -200,14 +173,14 @@ func TestOrderedQueueIsHandedOverWhenItsServiceStops(t *testing.T) {
 		next := w.AwaitRequest("order-6", 1)
 		w.Want("the replicas of order-5 and order-6", w.Requests("order-5")[0].Replica+" "+next.Replica, "first second")
 		w.WantDuration("the hand-over", next.At.Sub(w.Began), "6.8s..8s")
-		wantInOrder(w, orders)
+		story.WantInOrder(w, orders)
 		w.WantOnce(orders...)
 		w.WantSettled()
 	})
 }
 
 func TestOrderedQueueIsNotHandedOverNearItsDeliveryLimit(t *testing.T) {
-	world.Run(t, orderedBy("queue", amqp.Table{"x-single-active-consumer": true, "x-delivery-limit": int64(5)}), func(t *testing.T, w *world.World) {
+	world.Run(t, story.OrderedBy("queue", amqp.Table{"x-single-active-consumer": true, "x-delivery-limit": int64(5)}), func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Status: 503})
 		w.Publish("a", "b", "c")
 		active := w.Start("first")
@@ -223,7 +196,7 @@ func TestOrderedQueueIsNotHandedOverNearItsDeliveryLimit(t *testing.T) {
 		}
 		w.Script("a", world.Reply{})
 		time.Sleep(5 * time.Second)
-		wantInOrder(w, []string{"a", "b", "c"})
+		story.WantInOrder(w, []string{"a", "b", "c"})
 		w.WantDone("a", "b", "c")
 	})
 }
@@ -237,7 +210,7 @@ func TestOrderedQueueReturnsNothingInPausesAndOutages(t *testing.T) {
 		"4.3.6":  {nil, "a second policy would replace the first"},
 	} {
 		t.Run(version, func(t *testing.T) {
-			options := orderedBy("queue", c.arguments)
+			options := story.OrderedBy("queue", c.arguments)
 			options.Broker.Version = version
 			world.Run(t, options, func(t *testing.T, w *world.World) {
 				w.Script("a", world.Reply{Status: 503})
@@ -252,14 +225,14 @@ func TestOrderedQueueReturnsNothingInPausesAndOutages(t *testing.T) {
 					w.Want("requests at the end of a pause", len(w.Requests()), before)
 					r.SetPaused(false)
 				}
-				wantRiskReported(w, r, c.remedy)
+				story.WantRiskReported(w, r, c.remedy)
 				w.Want("a request after each pause", len(w.Requests()) >= 22, true)
 				w.SetDown(world.ServiceAddress, true)
 				time.Sleep(time.Minute)
 				w.Script("a", world.Reply{})
 				w.SetDown(world.ServiceAddress, false)
 				time.Sleep(time.Minute)
-				wantInOrder(w, []string{"a", "b", "c"})
+				story.WantInOrder(w, []string{"a", "b", "c"})
 				w.WantDone("a", "b", "c")
 				w.Want("the delivery count", w.AwaitRequest("c", 1).Header.Get("RabbitMQ-Header-X-Delivery-Count"), "")
 				r.WantMetric(`rabbitonce_deliveries_total{outcome="returned"}`, 0)
@@ -279,7 +252,7 @@ func TestOrderedQueueReturnsNothingInPausesAndOutages(t *testing.T) {
 
 // A success that still waits for the store must not block its successor, in a queue that continues without the store.
 func TestOrderedQueueContinuesWithoutTheStore(t *testing.T) {
-	world.Run(t, orderedBy("queue", nil), func(t *testing.T, w *world.World) {
+	world.Run(t, story.OrderedBy("queue", nil), func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Delay: 2 * time.Second})
 		w.Start("first", "DEDUP_ON_STORE_DOWN=forward")
 		w.Publish("a", "b")

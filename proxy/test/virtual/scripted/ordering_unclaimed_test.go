@@ -6,13 +6,14 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
 // No record counts the attempts of a message without an ID, so the paused delivery has to keep the count.
 func TestPauseOfAnOrderedQueueKeepsAttemptsWithoutAClaim(t *testing.T) {
 	options := world.Options{
-		Arguments: singleActive,
+		Arguments: story.SingleActive,
 		Environ:   []string{"ORDERING=queue", "DEDUP_ON_MISSING_ID=forward", "RETRY_BACKOFF=1m", "RETRY_MAX_ATTEMPTS=2"},
 	}
 

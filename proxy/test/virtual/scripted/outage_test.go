@@ -7,6 +7,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/deadletters/redrive"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -72,7 +73,7 @@ func TestAServiceThatStopsInGoodOrderCostsNoAttemptAndOneReturn(t *testing.T) {
 		w.Net.Refuse(world.ServiceAddress, false)
 		time.Sleep(time.Minute)
 		w.WantOnce(backlog...)
-		w.Want("returns", mostReturns(w), 1)
+		w.Want("returns", story.MostReturns(w), 1)
 		w.WantSettled()
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 
 	"rabbitonce/proxy/deadletters/redrive"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/testseed"
 	"rabbitonce/proxy/test/kit/world"
 )
@@ -25,14 +25,6 @@ import (
 const passedOn = "passed-on"
 
 var withPassedOn = world.Options{Environ: []string{"QUEUES=" + world.Queue + "," + passedOn, "FORWARD_BRAKE_AFTER=0"}}
-
-func (p publishingService) post(path string, header http.Header, body string) *httptest.ResponseRecorder {
-	request := httptest.NewRequest(http.MethodPost, "http://localhost/publish/"+path, strings.NewReader(body))
-	request.Header = header
-	response := httptest.NewRecorder()
-	p.handler.ServeHTTP(response, request)
-	return response
-}
 
 // headerFromLines reads lines like "Name: value".
 func headerFromLines(lines string) http.Header {
@@ -142,7 +134,7 @@ func TestWhatAPublisherSetSurvivesBeingPassedOn(t *testing.T) {
 			w.PublishTo(world.Queue, drawnMessage(random, fmt.Sprint(i, []string{"even", "odd"}[i%2])))
 		}
 		w.Start("consumer")
-		p := startPublishing(t, w, passedOn, "bystander")
+		p := story.StartPublishing(t, w, passedOn, "bystander")
 		time.Sleep(time.Minute)
 		_, err := w.Redrive(redrive.Options{})
 		must.Succeed(t, err)
@@ -152,7 +144,7 @@ func TestWhatAPublisherSetSurvivesBeingPassedOn(t *testing.T) {
 		for _, r := range before {
 			if r.Status == http.StatusOK {
 				first[r.Body] = r.Header
-				if answer := p.post("amq.default/"+passedOn, r.Header, r.Body); answer.Code != http.StatusOK {
+				if answer := p.Post("amq.default/"+passedOn, r.Header, r.Body); answer.Code != http.StatusOK {
 					t.Fatalf("%v got %s", r.Header, answer.Body)
 				}
 			}
@@ -212,7 +204,7 @@ func TestAHeaderOfAPublishIsUsedOrRefused(t *testing.T) {
 			w.Broker.DeclareExchange("shop", "direct")
 			w.Broker.Bind("shop", "", passedOn)
 			w.Start("consumer")
-			answer := startPublishing(t, w, passedOn).post(cmp.Or(c.path, "amq.default/"+passedOn), headerFromLines(c.sent), "text")
+			answer := story.StartPublishing(t, w, passedOn).Post(cmp.Or(c.path, "amq.default/"+passedOn), headerFromLines(c.sent), "text")
 			time.Sleep(time.Second)
 			must.Contain(t, answer.Body.String(), strings.Fields(cmp.Or(c.refusal, `"routed":true`))...)
 			requests := w.Requests()
@@ -229,17 +221,17 @@ func TestAHeaderOfAPublishIsUsedOrRefused(t *testing.T) {
 func TestAPublishedMessageExpiresAndPassesNoExpirationOn(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Start("consumer")
-		p := startPublishing(t, w, world.Queue, "unread")
+		p := story.StartPublishing(t, w, world.Queue, "unread")
 		for _, queue := range []string{world.Queue, "unread"} {
-			w.Want(queue, p.post("amq.default/"+queue, headerFromLines("Idempotency-Key: a\nRabbitMQ-Expiration: 5000"), "").Code, http.StatusOK)
+			w.Want(queue, p.Post("amq.default/"+queue, headerFromLines("Idempotency-Key: a\nRabbitMQ-Expiration: 5000"), "").Code, http.StatusOK)
 		}
 		w.Await("the delivery", func() bool { return len(w.Requests()) == 1 })
 		header := w.Requests()[0].Header.Clone()
 		header.Set("Idempotency-Key", "a/next")
-		p.post("amq.default/unread", header, "")
+		p.Post("amq.default/unread", header, "")
 		time.Sleep(4 * time.Second)
-		w.Want("before", idsInQueue(w, "unread"), []string{"a", "a/next"})
+		w.Want("before", story.IDsInQueue(w, "unread"), []string{"a", "a/next"})
 		time.Sleep(time.Minute)
-		w.Want("afterwards", idsInQueue(w, "unread"), []string{"a/next"})
+		w.Want("afterwards", story.IDsInQueue(w, "unread"), []string{"a/next"})
 	})
 }

@@ -11,6 +11,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -45,12 +46,12 @@ func TestWhatFollowsAResponse(t *testing.T) {
 			rawReply("HTTP/1.0 200 OK\n\nok"),
 		}},
 		"defer": {3, "", replies{
-			retryAfter(409, "1"),
+			story.RetryAfter(409, "1"),
 			{Status: 425},
 			{Status: 429},
 			{Status: 503},
 			with(200, action, "defer"),
-			retryAfter(503, "0"), retryAfter(503, "Mon, 01 Mar 1999 12:00:30 GMT"), retryAfter(503, "soon"),
+			story.RetryAfter(503, "0"), story.RetryAfter(503, "Mon, 01 Mar 1999 12:00:30 GMT"), story.RetryAfter(503, "soon"),
 		}},
 		"fail": {2, "attempts-exhausted", replies{
 			{Status: 304},
@@ -113,7 +114,7 @@ func wantResponseInDeadLetter(w *world.World, m fakebroker.Message, reply world.
 	if reply.Body != "" {
 		want["response"] = reply.Body
 	}
-	wantAddedHeaders(w, m, want)
+	story.WantAddedHeaders(w, m, want)
 }
 
 func TestRepeatedConflictsSuggestTheSettingThatEndsThem(t *testing.T) {

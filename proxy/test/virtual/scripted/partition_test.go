@@ -10,6 +10,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -19,13 +20,6 @@ const (
 )
 
 var nodeAddresses = []string{"node0:5672", "node1:5672", "node2:5672"}
-
-// partitions are the ways in which a node behaves without a majority.
-var partitions = map[string]fakebroker.Partition{
-	"follower": {Nacks: true},
-	"leader":   {WasLeader: true},
-	"mute":     {Mute: true},
-}
 
 // withHosts lists the first n nodes in RABBITMQ_URL.
 func withHosts(n int, settings ...string) world.Options {
@@ -69,7 +63,7 @@ func publishEachSecond(w *world.World, ids []string) {
 }
 
 func TestAConsumerLeavesANodeThatIsCutOff(t *testing.T) {
-	for name, partition := range partitions {
+	for name, partition := range story.Partitions {
 		for _, hosts := range []int{2, 3} {
 			world.RunCase(t, fmt.Sprint(name, " of ", hosts), withHosts(hosts), func(t *testing.T, w *world.World) {
 				nodes := serveNodes(w)
@@ -94,7 +88,7 @@ func TestAConsumerLeavesANodeThatIsCutOff(t *testing.T) {
 }
 
 func TestAConsumerThatCannotStartLeavesItsNode(t *testing.T) {
-	for name, partition := range partitions {
+	for name, partition := range story.Partitions {
 		for _, setting := range []string{"PREFETCH=10", "ORDERING=queue"} {
 			world.RunCase(t, name+" "+setting, withHosts(3, setting), func(t *testing.T, w *world.World) {
 				serveNodes(w)[0].CutOff(partition)
@@ -111,7 +105,7 @@ func TestAConsumerThatCannotStartLeavesItsNode(t *testing.T) {
 
 func TestAllQueuesOfAReplicaLeaveANodeThatIsCutOff(t *testing.T) {
 	queues := world.IDs("queue", 40)
-	for name, partition := range partitions {
+	for name, partition := range story.Partitions {
 		world.RunCase(t, name, withHosts(3, "QUEUES="+strings.Join(queues, ",")), func(t *testing.T, w *world.World) {
 			nodes := serveNodes(w)
 			startOnFirstNode(w)
@@ -132,7 +126,7 @@ func TestTheWorkQueueLeavesANodeThatIsCutOff(t *testing.T) {
 		nodes := serveNodes(w)
 		startOnFirstNode(w)
 
-		nodes[0].CutOff(partitions["follower"])
+		nodes[0].CutOff(story.Partitions["follower"])
 		w.PublishTo(world.Queue+".work", world.Message("a"))
 
 		time.Sleep(30 * time.Second)
@@ -142,7 +136,7 @@ func TestTheWorkQueueLeavesANodeThatIsCutOff(t *testing.T) {
 }
 
 func TestAConsumerStaysWhenAnotherNodeIsCutOff(t *testing.T) {
-	for name, partition := range partitions {
+	for name, partition := range story.Partitions {
 		for _, hosts := range []int{2, 3} {
 			world.RunCase(t, fmt.Sprint(name, " of ", hosts), withHosts(hosts), func(t *testing.T, w *world.World) {
 				w.Publish("a", "b") // a leader that is cut off keeps reporting these
@@ -183,7 +177,7 @@ func TestAConsumerWithNoBetterNodeReportsTheQueueAsDown(t *testing.T) {
 			nodes := serveNodes(w)
 			r := startOnFirstNode(w)
 			for _, node := range nodes[:c.cutOff] {
-				node.CutOff(partitions["follower"])
+				node.CutOff(story.Partitions["follower"])
 			}
 			w.Publish("a")
 
@@ -213,7 +207,7 @@ func TestASingleActiveConsumerLeavesItsNodeInOrder(t *testing.T) {
 		w.Publish("a", "b")
 		time.Sleep(time.Second)
 
-		nodes[0].CutOff(partitions["leader"])
+		nodes[0].CutOff(story.Partitions["leader"])
 		w.Publish("c")
 
 		time.Sleep(time.Minute)
@@ -223,7 +217,7 @@ func TestASingleActiveConsumerLeavesItsNodeInOrder(t *testing.T) {
 }
 
 func TestDeadLettersLeaveANodeThatIsCutOff(t *testing.T) {
-	for name, partition := range partitions {
+	for name, partition := range story.Partitions {
 		world.RunCase(t, name, withHosts(3), func(t *testing.T, w *world.World) {
 			nodes := serveNodes(w)
 			w.Handle(world.Always(world.Reply{Status: http.StatusBadRequest}))
@@ -242,23 +236,23 @@ func TestDeadLettersLeaveANodeThatIsCutOff(t *testing.T) {
 }
 
 func TestTheServicesMessagesLeaveANodeThatIsCutOff(t *testing.T) {
-	for name, partition := range partitions {
+	for name, partition := range story.Partitions {
 		world.RunCase(t, name, withHosts(3), func(t *testing.T, w *world.World) {
 			nodes := serveNodes(w)
-			var service publishingService
-			viaNode(w, 0, func() { service = startPublishing(t, w, "events") })
+			var service story.PublishingService
+			viaNode(w, 0, func() { service = story.StartPublishing(t, w, "events") })
 
 			nodes[0].CutOff(partition)
-			w.Want("published through that node", service.send("events", "a") == publishedAtOnce, false)
+			w.Want("published through that node", service.Send("events", "a") == story.PublishedAtOnce, false)
 
 			time.Sleep(6 * time.Second)
 			if partition.Nacks { // a single nack could come from a sound node
-				w.WantText("the second answer", service.send("events", "a"), "nack")
+				w.WantText("the second answer", service.Send("events", "a"), "nack")
 			}
 
 			time.Sleep(9 * time.Second)
 			w.WantLogged(1, publisherLeavesNode, "level=WARN", "host="+nodeAddresses[0])
-			w.Want("the repeat", service.send("events", "a"), publishedAtOnce)
+			w.Want("the repeat", service.Send("events", "a"), story.PublishedAtOnce)
 			w.WantQueue("events", 1, 0)
 		})
 	}
@@ -278,16 +272,16 @@ func TestAPublisherKeepsItsConnectionIfAnotherWouldNotHelp(t *testing.T) {
 	} {
 		world.RunCase(t, name, withHosts(c.hosts), func(t *testing.T, w *world.World) {
 			serveNodes(w)
-			service := startPublishing(t, w, "events", "full")
+			service := story.StartPublishing(t, w, "events", "full")
 			w.Broker.Delete("full")
 			w.Declare("full", amqp.Table{"x-queue-type": "classic", "x-max-length": int64(1), "x-overflow": "reject-publish"})
 			w.PublishTo("full", world.Message("filler"))
 
-			w.WantText("the answer", service.send("full", "a"), "nack")
+			w.WantText("the answer", service.Send("full", "a"), "nack")
 			time.Sleep(c.nackAfter)
-			w.WantText("the second answer", service.send("full", "a"), "nack")
+			w.WantText("the second answer", service.Send("full", "a"), "nack")
 			w.Broker.SetAlarm(c.alarm)
-			service.send(c.afterward, "b")
+			service.Send(c.afterward, "b")
 
 			time.Sleep(time.Minute)
 			w.Broker.SetAlarm(false)

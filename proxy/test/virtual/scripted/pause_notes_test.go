@@ -8,6 +8,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -28,7 +29,7 @@ func TestPauseAndDrainReportRecentTimeouts(t *testing.T) {
 		w.Publish("slow")
 		time.Sleep(time.Second)
 
-		r.WantAdmin(pauseAndWait, http.StatusOK, "1 recent request(s) timed out", "may still be running")
+		r.WantAdmin(story.PauseAndWait, http.StatusOK, "1 recent request(s) timed out", "may still be running")
 		r.WantAdmin("POST /drain", http.StatusOK, "1 recent request(s) timed out")
 
 		time.Sleep(6 * time.Minute)
@@ -42,10 +43,10 @@ func TestAPauseOfOneReplicaSaysWhatContinues(t *testing.T) {
 		second := w.Start("second")
 		time.Sleep(5 * time.Second)
 
-		first.WantAdmin(pauseAndWait, http.StatusOK, "this replica only, until it restarts; 1 other replica(s) continue",
+		first.WantAdmin(story.PauseAndWait, http.StatusOK, "this replica only, until it restarts; 1 other replica(s) continue",
 			"RETRY_MAX_AGE and DEDUP_RETENTION keep running. By 2000-01-01T01:00:05Z")
 
 		time.Sleep(5 * time.Second)
-		must.Omit(t, second.Admin(pauseRequest).Body, "other replica(s)")
+		must.Omit(t, second.Admin(story.PauseRequest).Body, "other replica(s)")
 	})
 }

@@ -9,21 +9,10 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/testseed"
 	"rabbitonce/proxy/test/kit/world"
 )
-
-const (
-	pauseRequest  = "POST /queues/orders/pause"
-	pauseAndWait  = pauseRequest + "?wait=true"
-	resumeRequest = "POST /queues/orders/resume"
-)
-
-// wantAnsweredAt wants a 200 from a request to the admin API, at this time since the world began.
-func wantAnsweredAt(w *world.World, response world.Response, at string) {
-	w.Want("the status of the admin API", response.Status, http.StatusOK)
-	w.WantDuration("the time of its answer", response.At.Sub(w.Began), at)
-}
 
 func TestAPauseFinishesTheRequestInFlightAndReturnsTheRest(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
@@ -36,7 +25,7 @@ func TestAPauseFinishesTheRequestInFlightAndReturnsTheRest(t *testing.T) {
 		time.Sleep(time.Second)
 		w.WantQueue(world.Queue, 6, 10)
 		r.WantMetric("rabbitonce_waiting", 9)
-		paused := r.AdminAsync(pauseAndWait)
+		paused := r.AdminAsync(story.PauseAndWait)
 		time.Sleep(time.Second)
 		w.WantQueue(world.Queue, 15, 1)
 		r.WantState("paused", "paused (admin)")
@@ -44,12 +33,12 @@ func TestAPauseFinishesTheRequestInFlightAndReturnsTheRest(t *testing.T) {
 		r.WantMetric("rabbitonce_queue_paused", 1) // no other cause
 		r.WantMetric("rabbitonce_posts_in_flight", 1)
 		time.Sleep(time.Minute)
-		wantAnsweredAt(w, paused(), "10s")
+		story.WantAnsweredAt(w, paused(), "10s")
 		r.WantMetric("rabbitonce_queue_paused", 1)
 		r.WantMetric("rabbitonce_session_up", 0)
 		r.WantMetric("rabbitonce_posts_in_flight", 0)
 		w.WantOnce("slow")
-		for _, request := range []string{pauseRequest, resumeRequest, resumeRequest} {
+		for _, request := range []string{story.PauseRequest, story.ResumeRequest, story.ResumeRequest} {
 			r.WantAdmin(request, http.StatusOK)
 		}
 		time.Sleep(time.Second)
@@ -64,7 +53,7 @@ func TestAPauseEndsWithItsProcess(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		first := w.Start("first")
 		time.Sleep(time.Second)
-		first.WantAdmin(pauseAndWait, http.StatusOK)
+		first.WantAdmin(story.PauseAndWait, http.StatusOK)
 		w.Publish("a")
 		w.Until(2 * time.Second)
 		w.WantDuration("the end", first.Stop(), "2s")
@@ -81,10 +70,10 @@ func TestAPauseKeepsTheAttemptsAndTheBackoff(t *testing.T) {
 		r := w.Start("first", "RETRY_BACKOFF=5s")
 		w.Publish("a")
 		time.Sleep(time.Second)
-		wantAnsweredAt(w, r.Admin(pauseAndWait), "1s")
+		story.WantAnsweredAt(w, r.Admin(story.PauseAndWait), "1s")
 		time.Sleep(time.Second)
 		w.WantQueue(world.Queue, 1, 0)
-		r.WantAdmin(resumeRequest, http.StatusOK)
+		r.WantAdmin(story.ResumeRequest, http.StatusOK)
 		time.Sleep(time.Minute)
 		w.WantRequests("a #1 500", "a #2 200 +4s..5.3s")
 		w.WantSettled()
@@ -102,8 +91,8 @@ func TestPausesKeepTheOrder(t *testing.T) {
 			}
 			for range 5 {
 				time.Sleep(3500 * time.Millisecond)
-				r.WantAdmin(pauseAndWait, http.StatusOK)
-				r.WantAdmin(resumeRequest, http.StatusOK)
+				r.WantAdmin(story.PauseAndWait, http.StatusOK)
+				r.WantAdmin(story.ResumeRequest, http.StatusOK)
 			}
 			time.Sleep(time.Minute)
 			w.WantDone(orders...)
@@ -120,15 +109,15 @@ func TestAPauseOutlastsABrokerOutage(t *testing.T) {
 		w.SetDown(world.BrokerAddress, true)
 		w.Until(time.Minute)
 		r.WantState("waiting", "consumer")
-		wantAnsweredAt(w, r.Admin(pauseAndWait), "1m")
+		story.WantAnsweredAt(w, r.Admin(story.PauseAndWait), "1m")
 		w.Publish("a")
 		w.SetDown(world.BrokerAddress, false)
 		w.Until(2 * time.Minute)
 		w.Want("consumers", w.Broker.Consumers(world.Queue), 0)
-		r.WantAdmin(resumeRequest, http.StatusOK)
+		r.WantAdmin(story.ResumeRequest, http.StatusOK)
 		time.Sleep(time.Second)
-		r.WantAdmin(pauseRequest, http.StatusOK)
-		r.WantAdmin(resumeRequest, http.StatusOK) // before the pause is complete
+		r.WantAdmin(story.PauseRequest, http.StatusOK)
+		r.WantAdmin(story.ResumeRequest, http.StatusOK) // before the pause is complete
 		w.Publish("b")
 		time.Sleep(time.Minute)
 		w.WantRequests("a #1 200 @2m", "b #1 200")
@@ -144,7 +133,7 @@ func TestOverlappingPausesResumesAndDrainsLoseAndRepeatNothing(t *testing.T) {
 		w.Publish(orders...)
 		seed := testseed.Get(t)
 		var operators sync.WaitGroup
-		for i, request := range []string{pauseRequest, pauseAndWait, resumeRequest, "POST /drain", "DELETE /drain"} {
+		for i, request := range []string{story.PauseRequest, story.PauseAndWait, story.ResumeRequest, "POST /drain", "DELETE /drain"} {
 			operators.Go(func() {
 				random := rand.New(rand.NewPCG(seed, uint64(i)))
 				for range 40 {
@@ -154,7 +143,7 @@ func TestOverlappingPausesResumesAndDrainsLoseAndRepeatNothing(t *testing.T) {
 			})
 		}
 		operators.Wait()
-		r.WantAdmin(resumeRequest, http.StatusOK)
+		r.WantAdmin(story.ResumeRequest, http.StatusOK)
 		time.Sleep(2 * time.Minute)
 		w.WantOnce(orders...)
 		w.WantSettled()

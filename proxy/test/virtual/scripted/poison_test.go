@@ -13,6 +13,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -20,7 +21,7 @@ import (
 func wantPoisonDead(w *world.World, reason string, want map[string]any) amqp.Publishing {
 	w.WantFinished("poison " + reason)
 	m := w.Broker.Messages(world.DeadLetterQueue)[0]
-	wantAddedHeaders(w, m, want)
+	story.WantAddedHeaders(w, m, want)
 	for _, name := range []string{"first-seen", "dead-at", "dead-id"} {
 		w.Want("the dead letter has "+name, m.Headers["x-rabbitonce-"+name] != nil, true)
 	}
@@ -40,7 +41,7 @@ func TestALargeMessageThatAlwaysFailsHoldsUpNoOthersAndStaysWhole(t *testing.T) 
 			w.WantRecord(id, dedup.StateDone)
 		}
 		w.Until(2 * time.Minute)
-		r.WantMetric(movedToWaitQueues, 2)
+		r.WantMetric(story.MovedToWaitQueues, 2)
 		dead := wantPoisonDead(w, "attempts-exhausted", map[string]any{
 			"attempts": int64(3), "status": int64(500), "response": "the third", "queue": "orders", "exchange": "", "routing-key": "orders",
 		})

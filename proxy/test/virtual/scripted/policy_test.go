@@ -11,12 +11,9 @@ import (
 
 	"rabbitonce/proxy/test/kit/fakebroker"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
-
-const withManagement = "RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress
-
-type object = map[string]any
 
 // runDeferring runs a test on a broker of this version, with a service that defers every message.
 func runDeferring(t *testing.T, version string, arguments amqp.Table, environ []string, test func(*testing.T, *world.World)) {
@@ -27,32 +24,18 @@ func runDeferring(t *testing.T, version string, arguments amqp.Table, environ []
 	})
 }
 
-func setPolicy(w *world.World, definition object) {
-	w.Broker.SetPolicy(fakebroker.Policy{Name: "p", Pattern: "^" + world.Queue + "$", Definition: definition})
-}
-
-// mostReturns is the highest delivery count that the service has seen.
-func mostReturns(w *world.World) (most int) {
-	for _, r := range w.Requests() {
-		var count int
-		_, _ = fmt.Sscan(r.Header.Get("RabbitMQ-Header-X-Delivery-Count"), &count)
-		most = max(most, count)
-	}
-	return most
-}
-
 func TestADelayedRetryStopsAnOrderedQueueUntilItIsCorrected(t *testing.T) {
 	for _, when := range []string{"before the start", "while running"} {
 		t.Run(when, func(t *testing.T) {
-			runDeferring(t, "4.3.6", nil, []string{withManagement, "ORDERING=queue"}, func(t *testing.T, w *world.World) {
+			runDeferring(t, "4.3.6", nil, []string{story.WithManagement, "ORDERING=queue"}, func(t *testing.T, w *world.World) {
 				w.Handle(nil)
-				delaying := object{"delayed-retry-type": "all", "delayed-retry-min": 60_000}
+				delaying := story.Definition{"delayed-retry-type": "all", "delayed-retry-min": 60_000}
 				if when == "before the start" {
-					setPolicy(w, delaying)
+					story.SetPolicy(w, delaying)
 				}
 				r := w.Start("first")
 				time.Sleep(time.Second)
-				setPolicy(w, delaying)
+				story.SetPolicy(w, delaying)
 				time.Sleep(61 * time.Second)
 				w.Publish("a", "b", "c")
 				time.Sleep(time.Minute)
@@ -62,7 +45,7 @@ func TestADelayedRetryStopsAnOrderedQueueUntilItIsCorrected(t *testing.T) {
 				time.Sleep(time.Minute)
 				w.WantDone()
 				w.WantText("what is missing", fmt.Sprint(r.Status().Missing), "the policy p sets delayed-retry-type")
-				setPolicy(w, object{"delivery-limit": -1})
+				story.SetPolicy(w, story.Definition{"delivery-limit": -1})
 				time.Sleep(61 * time.Second)
 				w.WantDone("a", "b", "c")
 				w.Want("what is missing", r.Status().Missing, []string{})
@@ -72,8 +55,8 @@ func TestADelayedRetryStopsAnOrderedQueueUntilItIsCorrected(t *testing.T) {
 }
 
 func TestMessagesLeaveBeforeAShortConsumerTimeout(t *testing.T) {
-	runDeferring(t, "4.0.5", nil, []string{withManagement}, func(t *testing.T, w *world.World) {
-		setPolicy(w, object{"consumer-timeout": 300_000, "delivery-limit": 3})
+	runDeferring(t, "4.0.5", nil, []string{story.WithManagement}, func(t *testing.T, w *world.World) {
+		story.SetPolicy(w, story.Definition{"consumer-timeout": 300_000, "delivery-limit": 3})
 		w.Start("first")
 		w.Publish("a")
 		time.Sleep(time.Second / 2)
@@ -88,8 +71,8 @@ func TestMessagesLeaveBeforeAShortConsumerTimeout(t *testing.T) {
 }
 
 func TestAttemptsWithoutAClaimAreCountedThroughAShortConsumerTimeout(t *testing.T) {
-	runDeferring(t, "4.3.6", nil, []string{withManagement, "DEDUP_ON_MISSING_ID=forward"}, func(t *testing.T, w *world.World) {
-		setPolicy(w, object{"consumer-timeout": 1_200_000})
+	runDeferring(t, "4.3.6", nil, []string{story.WithManagement, "DEDUP_ON_MISSING_ID=forward"}, func(t *testing.T, w *world.World) {
+		story.SetPolicy(w, story.Definition{"consumer-timeout": 1_200_000})
 		w.Handle(world.Always(world.Reply{Status: 500}))
 		w.Start("first")
 		w.Publish("")
@@ -99,7 +82,7 @@ func TestAttemptsWithoutAClaimAreCountedThroughAShortConsumerTimeout(t *testing.
 }
 
 func TestARejectThatHadToWaitCanBeMovedBack(t *testing.T) {
-	runDeferring(t, "4.3.6", nil, []string{withManagement, "DEADLETTER_MODE=reject", "RETRY_MAX_ATTEMPTS=1"}, func(t *testing.T, w *world.World) {
+	runDeferring(t, "4.3.6", nil, []string{story.WithManagement, "DEADLETTER_MODE=reject", "RETRY_MAX_ATTEMPTS=1"}, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Status: 500}))
 		w.Start("first")
 		w.Publish("a")
@@ -107,7 +90,7 @@ func TestARejectThatHadToWaitCanBeMovedBack(t *testing.T) {
 		must.Succeed(t, w.Broker.Declare("graveyard", amqp.Table{ // it moves the dead letter back, as a shovel would
 			"x-message-ttl": int64(3_600_000), "x-dead-letter-exchange": "", "x-dead-letter-routing-key": world.Queue,
 		}))
-		setPolicy(w, object{"dead-letter-exchange": "", "dead-letter-routing-key": "graveyard"})
+		story.SetPolicy(w, story.Definition{"dead-letter-exchange": "", "dead-letter-routing-key": "graveyard"})
 		time.Sleep(30 * time.Minute)
 		w.Handle(nil)
 		time.Sleep(time.Hour)
@@ -116,8 +99,8 @@ func TestARejectThatHadToWaitCanBeMovedBack(t *testing.T) {
 }
 
 func TestPausesStayWithinADeliveryLimitOfOne(t *testing.T) {
-	runDeferring(t, "4.0.5", nil, []string{withManagement, "RETRY_BACKOFF=1s"}, func(t *testing.T, w *world.World) {
-		setPolicy(w, object{"delivery-limit": 1})
+	runDeferring(t, "4.0.5", nil, []string{story.WithManagement, "RETRY_BACKOFF=1s"}, func(t *testing.T, w *world.World) {
+		story.SetPolicy(w, story.Definition{"delivery-limit": 1})
 		r := w.Start("first")
 		w.Publish("a")
 		for range 6 {
@@ -135,19 +118,19 @@ func TestPausesStayWithinADeliveryLimitOfOne(t *testing.T) {
 func TestAnOrderedQueueIsHandedOverOnlyToAStandby(t *testing.T) {
 	for name, c := range map[string]struct {
 		standby bool
-		policy  object
+		policy  story.Definition
 		environ []string
 		want    int // hand-overs in six pauses
 	}{
-		"no standby":              {false, object{"delivery-limit": -1}, []string{withManagement}, 0},
-		"the policy is unchecked": {true, object{"delivery-limit": 5}, nil, 2},
-		"a low limit is known":    {true, object{"delivery-limit": 4}, []string{withManagement}, 0},
-		"known to have no limit":  {true, object{"delivery-limit": -1}, []string{withManagement}, 6},
+		"no standby":              {false, story.Definition{"delivery-limit": -1}, []string{story.WithManagement}, 0},
+		"the policy is unchecked": {true, story.Definition{"delivery-limit": 5}, nil, 2},
+		"a low limit is known":    {true, story.Definition{"delivery-limit": 4}, []string{story.WithManagement}, 0},
+		"known to have no limit":  {true, story.Definition{"delivery-limit": -1}, []string{story.WithManagement}, 6},
 	} {
 		t.Run(name, func(t *testing.T) {
 			declared := amqp.Table{"x-single-active-consumer": true, "x-delivery-limit": int64(-1)}
 			runDeferring(t, "4.3.6", declared, append(c.environ, "ORDERING=queue", "RETRY_BACKOFF=1s"), func(t *testing.T, w *world.World) {
-				setPolicy(w, c.policy)
+				story.SetPolicy(w, c.policy)
 				w.Publish("a", "b", "c")
 				replicas := []*world.Replica{w.Start("first")}
 				time.Sleep(time.Second)
@@ -164,7 +147,7 @@ func TestAnOrderedQueueIsHandedOverOnlyToAStandby(t *testing.T) {
 				w.Handle(nil)
 				time.Sleep(time.Minute)
 				w.WantDone("a", "b", "c")
-				w.Want("hand-overs", mostReturns(w), c.want)
+				w.Want("hand-overs", story.MostReturns(w), c.want)
 			})
 		})
 	}
@@ -187,7 +170,7 @@ func TestOnlyAQueueThatCanExpireIsRefreshed(t *testing.T) {
 	for name, c := range map[string]struct {
 		environ []string
 		want    bool
-	}{"unchecked": {nil, true}, "checked": {[]string{withManagement}, false}} {
+	}{"unchecked": {nil, true}, "checked": {[]string{story.WithManagement}, false}} {
 		t.Run(name, func(t *testing.T) {
 			runDeferring(t, "4.3.6", nil, c.environ, func(t *testing.T, w *world.World) {
 				r := w.Start("first")
@@ -197,7 +180,7 @@ func TestOnlyAQueueThatCanExpireIsRefreshed(t *testing.T) {
 				time.Sleep(time.Hour)
 				r.SetPaused(false)
 				time.Sleep(time.Second / 2)
-				if header := w.Requests()[0].Header; (header.Get("RabbitMQ-Header-X-Acquired-Count") != "") != c.want || mostReturns(w) > 0 {
+				if header := w.Requests()[0].Header; (header.Get("RabbitMQ-Header-X-Acquired-Count") != "") != c.want || story.MostReturns(w) > 0 {
 					t.Errorf("headers: %v", header)
 				}
 			})

@@ -12,6 +12,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -85,7 +86,7 @@ func TestALongRedriveGetsPastTheDeadLettersThatStay(t *testing.T) {
 			result := redriveSlowly(w).Wait()
 			w.Want("exit code with "+result.Stderr, result.Code, 0)
 			w.WantQueue(world.Queue, 250, 0)
-			w.Want("left", slices.Sorted(slices.Values(idsInQueue(w, world.DeadLetterQueue))), slices.Sorted(slices.Values(c.staying)))
+			w.Want("left", slices.Sorted(slices.Values(story.IDsInQueue(w, world.DeadLetterQueue))), slices.Sorted(slices.Values(c.staying)))
 
 			w.Broker.Purge(world.Queue)
 			w.Want("exit code", w.Command("redrive", world.Queue, "--rate", "0").Code, 0)

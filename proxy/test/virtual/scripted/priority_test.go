@@ -16,6 +16,7 @@ import (
 
 	"rabbitonce/proxy/test/kit/fakebroker"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -122,7 +123,7 @@ func TestACopyThatOutlastsTheBrokerKeepsItsPriority(t *testing.T) {
 
 // Messages circle through the work queue, where a higher rank would starve the others.
 func TestAMessageHasNoPriorityInTheWorkQueueAndGetsItBack(t *testing.T) {
-	options := withOneJobSlot
+	options := story.WithOneJobSlot
 	options.Broker = strictPriorities.Broker
 
 	forEachPriority(t, options, func(_ *testing.T, w *world.World, priority string) {
@@ -134,8 +135,8 @@ func TestAMessageHasNoPriorityInTheWorkQueueAndGetsItBack(t *testing.T) {
 		w.AwaitRequest("job", 1)
 		w.PublishTo(world.Queue, withPriorityOf(world.Message("waiting"), priority))
 
-		w.Await("both are in the work queue", func() bool { return len(w.Broker.Messages(workQueue)) == 2 })
-		wantPriority(w, workQueue, 2, "none")
+		w.Await("both are in the work queue", func() bool { return len(w.Broker.Messages(story.WorkQueue)) == 2 })
+		wantPriority(w, story.WorkQueue, 2, "none")
 
 		w.Job("job", 1).WantReport("reject", http.StatusNoContent)
 		time.Sleep(time.Minute)
@@ -145,14 +146,14 @@ func TestAMessageHasNoPriorityInTheWorkQueueAndGetsItBack(t *testing.T) {
 
 func TestTheServiceCanPublishWithPriorityZero(t *testing.T) {
 	forEachPriority(t, strictPriorities, func(t *testing.T, w *world.World, priority string) {
-		service := startPublishing(t, w, "events")
+		service := story.StartPublishing(t, w, "events")
 
 		request := httptest.NewRequest(http.MethodPost, "http://localhost/publish/amq.default/events", strings.NewReader("{}"))
 		request.Header.Set("Idempotency-Key", "a")
 		if priority != "none" {
 			request.Header.Set("RabbitMQ-Priority", priority)
 		}
-		service.handler.ServeHTTP(httptest.NewRecorder(), request)
+		service.Handler.ServeHTTP(httptest.NewRecorder(), request)
 
 		wantPriority(w, "events", 1, priority)
 	})

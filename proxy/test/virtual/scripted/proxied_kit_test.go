@@ -13,15 +13,15 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
 const (
-	frontAddress    = "proxy:80"
-	frontURL        = "FORWARD_URL=http://" + frontAddress + "/api/hook"
-	frontHealth     = "FORWARD_HEALTH_PATH=/healthz"
-	unknownOutcomes = `rabbitonce_request_seconds_count{outcome="unknown"}`
-	serviceUp       = `rabbitonce_service_up`
+	frontAddress = "proxy:80"
+	frontURL     = "FORWARD_URL=http://" + frontAddress + "/api/hook"
+	frontHealth  = "FORWARD_HEALTH_PATH=/healthz"
+	serviceUp    = `rabbitonce_service_up`
 )
 
 // frontKind is how a proxy answers. Package services holds the real servers to the same behaviour, except Envoy.
@@ -213,7 +213,7 @@ func startProven(w *world.World, settings ...string) *world.Replica {
 // wantEachDoneOnce wants one success of each ID but those with a dead letter, and every request after an unknown outcome flagged.
 func wantEachDoneOnce(w *world.World, ids []string) {
 	dead := map[string]bool{}
-	for _, id := range idsInQueue(w, world.DeadLetterQueue) {
+	for _, id := range story.IDsInQueue(w, world.DeadLetterQueue) {
 		dead[id] = true
 	}
 	for _, id := range ids {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -64,7 +65,7 @@ func TestAnOutageBehindAProxyCostsLittle(t *testing.T) {
 				w.Want("work has resumed", len(w.Requests()) > sent, true)
 			}
 			time.Sleep(15 * time.Second)
-			dead, unknown := len(idsInQueue(w, world.DeadLetterQueue)), int(r.Metric(unknownOutcomes))
+			dead, unknown := len(story.IDsInQueue(w, world.DeadLetterQueue)), int(r.Metric(story.UnknownOutcomes))
 			w.Want(fmt.Sprintf("%d dead letters and %d unknown outcomes are few", dead, unknown), dead <= c.dead && unknown <= c.unknown, true)
 			r.WantMetric(`rabbitonce_deliveries_total{outcome="done"}`, float64(1+c.messages-dead))
 			w.WantSettled()
@@ -84,7 +85,7 @@ func TestABusyQueueLosesOnlyItsRequestsInFlightToDeadletter(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		f.setDown(false)
 		time.Sleep(15 * time.Second)
-		w.Want("dead letters", len(idsInQueue(w, world.DeadLetterQueue)), 4)
+		w.Want("dead letters", len(story.IDsInQueue(w, world.DeadLetterQueue)), 4)
 		w.WantSettled()
 	})
 }
@@ -103,7 +104,7 @@ func TestALoneMessageOutlastsAnOutageAndResumesAtOnce(t *testing.T) {
 			f.setDown(false)
 			time.Sleep(10 * time.Second)
 			w.WantRequests("a #4 flagged 200 @5m..5m5s")
-			w.Want("returns are few", mostReturns(w) <= 2, true)
+			w.Want("returns are few", story.MostReturns(w) <= 2, true)
 			w.WantFinished()
 		})
 	}
@@ -115,9 +116,9 @@ func TestAPostponedMessageIsNotHeldUntilTheConsumerTimeout(t *testing.T) {
 		f.setDown(true)
 		w.Publish("a")
 		w.Until(2 * time.Minute) // a trial is due, and would be the message's last attempt
-		moves := r.Metric(movedToWaitQueues)
+		moves := r.Metric(story.MovedToWaitQueues)
 		w.Until(7 * time.Minute)
-		r.WantMetric(movedToWaitQueues, moves+1)
+		r.WantMetric(story.MovedToWaitQueues, moves+1)
 		w.Want("requests, with the one before", len(f.times("POST")), 2)
 	})
 }
@@ -127,7 +128,7 @@ func TestTrialsDoubleAndLeaveTheServiceDown(t *testing.T) {
 	const trials = 6
 	for name, kind := range map[string]frontKind{"nginx": likeNginx, "HAProxy": likeHAProxy} {
 		runBehind(t, name, kind, world.Options{Broker: fakebroker.Options{Version: "4.3.6"}}, func(w *world.World, f *front) {
-			setPolicy(w, object{"delivery-limit": 3})
+			story.SetPolicy(w, story.Definition{"delivery-limit": 3})
 			r, ids := startProven(w), world.IDs("order", 30)
 			f.setDown(true)
 			w.Publish(ids...)
@@ -244,4 +245,33 @@ func TestALookupThatAProxyAnswersMakesNoDeadLetter(t *testing.T) {
 		w.WantRequests("before #1 200", "a #1 unanswered", "a lookup 200", "a lookup 200")
 		w.WantFinished()
 	})
+}
+
+func TestBatchesBehindAProxy(t *testing.T) {
+	for name, kind := range map[string]frontKind{"nginx": likeNginx, "Apache": likeApache, "HAProxy": likeHAProxy} {
+		runBehind(t, name, kind, story.BatchOptions("FORWARD_RATE=0.5"), func(w *world.World, f *front) {
+			story.ListOutcomes(w)
+			r := w.Start("first")
+			w.Publish("filler")
+			w.Until(10 * time.Second)
+			story.PublishTogether(w, world.IDs("m", 20)...)
+			w.Until(11500 * time.Millisecond)
+			f.setDown(true)
+			w.Until(30 * time.Second)
+			r.WantMetric(serviceUp, 0)
+			r.WantMetric(`rabbitonce_batch_messages_total{outcome="unknown"}`, 10)
+			w.Until(10 * time.Minute)
+			w.Want("the POSTs of the outage: one batch, and a trial after 1, 2, 4 and 8 minutes", len(f.times(http.MethodPost))-2, 5)
+			b := r.Status().Queues[0].Batches
+			w.Want("trials are single messages", b.Messages-b.Requests, uint64(9))
+			r.WantMetric(`rabbitonce_queue_paused{why="brake"}`, 0)
+			f.setDown(false)
+			time.Sleep(10 * time.Minute)
+			r.WantMetric(`rabbitonce_deliveries_total{outcome="done"}`, 22)
+			entries := story.SentEntries(w)
+			w.Want("messages that reached the service", len(entries), 20)
+			w.Want("the batch that met the outage is flagged", strings.Count(fmt.Sprint(entries), "!") >= 10, true)
+			w.WantFinished()
+		})
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -198,7 +199,7 @@ func TestOnlyAGatewaysErrorIsFollowedByAProbe(t *testing.T) {
 		probes int
 	}{
 		"502": {world.Reply{Status: 502}, 1}, "503": {world.Reply{Status: 503}, 1}, "504": {world.Reply{Status: 504}, 1},
-		"500": {world.Reply{Status: 500}, 0}, "429": {world.Reply{Status: 429}, 0}, "Retry-After": {deferredBy(1), 0},
+		"500": {world.Reply{Status: 500}, 0}, "429": {world.Reply{Status: 429}, 0}, "Retry-After": {story.DeferredBy(1), 0},
 	} {
 		runBehind(t, name, likeTraefik, withQuickRetries(), func(w *world.World, f *front) {
 			w.Script("a", c.reply, world.Reply{})

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -72,17 +73,17 @@ func TestAnOutageRightAfterTheFirstSuccessIsNoticed(t *testing.T) {
 func TestAServiceWithBatchesMayRefuseTheProbeWith503(t *testing.T) {
 	runBehind(t, "busy", likeTraefik, withQuickRetries("FORWARD_BATCH=10"), func(w *world.World, f *front) {
 		f.answerProbes(world.Reply{Status: 503}) // it lacks Delivery-Batch
-		handleBatches(w, func(entries []batchEntry) world.Reply {
+		story.HandleBatches(w, func(entries []story.BatchEntry) world.Reply {
 			if entries[0].String() == "a" {
 				return world.Reply{Status: 503}
 			}
-			return listed(entries)
+			return story.Listed(entries)
 		})
 		r := startProven(w)
 		w.Publish("a")
 		time.Sleep(2 * time.Second)
 
-		r.WantMetric(doneDeliveries, 2)
+		r.WantMetric(story.DoneDeliveries, 2)
 	})
 }
 
@@ -114,7 +115,7 @@ func TestABlindProbeDoesNotLetAnOutageDeadLetterTheQueue(t *testing.T) {
 
 			f.setDown(false)
 			time.Sleep(c.resume)
-			w.Want("dead letters", len(idsInQueue(w, world.DeadLetterQueue)), c.dead)
+			w.Want("dead letters", len(story.IDsInQueue(w, world.DeadLetterQueue)), c.dead)
 			wantEachDoneOnce(w, ids)
 		})
 	}
@@ -204,4 +205,24 @@ func TestOnlyValidRequestsPrecedeTheFirstMessage(t *testing.T) {
 			w.Want("PROBE requests", len(f.times("PROBE")), 0)
 		})
 	}
+}
+
+// Traefik answers like any Go program while it has no route to a stopped container.
+func TestA404IsInconclusiveWhileTheHealthPathFails(t *testing.T) {
+	options := withQuickRetries(frontHealth, "FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=http://"+frontAddress+"/lookup/{id}")
+	runBehind(t, "no route", likeTraefik, options, func(w *world.World, f *front) {
+		w.Script("a", world.Reply{Drop: true}, world.Reply{})
+		w.ScriptLookup("a", world.Reply{Status: 200})
+		startProven(w)
+		w.Publish("a")
+		time.Sleep(time.Second)
+
+		f.intercept(func(*http.Request) *world.Reply { return &world.Reply{Status: 404, Body: "404 page not found\n"} })
+		time.Sleep(time.Minute)
+		f.intercept(nil)
+		time.Sleep(time.Minute)
+
+		w.WantRequests("before #1 200", "a #1 unanswered", "a lookup 200", "a lookup 200")
+		w.WantFinished()
+	})
 }

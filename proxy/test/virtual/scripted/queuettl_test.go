@@ -6,6 +6,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -33,7 +34,7 @@ func TestInterruptionsUnderATTLOfHoursLeaveNoDeadLetter(t *testing.T) {
 		"broker outage":   forAMinute(func(w *world.World, _ *world.Replica, on bool) { w.SetDown(world.BrokerAddress, on) }),
 		"store outage":    forAMinute(func(w *world.World, _ *world.Replica, on bool) { w.SetStoreDown(on) }),
 		"lost consumer":   forAMinute(func(w *world.World, _ *world.Replica, _ bool) { w.Broker.CancelConsumers(world.Queue) }),
-		"lost connection": forAMinute(func(w *world.World, r *world.Replica, _ bool) { cutFromBroker(w, r.Name) }),
+		"lost connection": forAMinute(func(w *world.World, r *world.Replica, _ bool) { story.CutFromBroker(w, r.Name) }),
 	} {
 		for _, version := range []string{"3.10.8", "4.3.6"} {
 			t.Run(name+" on "+version, func(t *testing.T) {
@@ -61,7 +62,7 @@ func TestBackupIsWrittenOnlyWhereNothingElseKeepsTheMessage(t *testing.T) {
 	bound := func(w *world.World) { w.Broker.Bind("dlx", world.Queue, "failed") }
 	unbound := func(*world.World) {}
 	loop := func(w *world.World) { w.Broker.Bind("dlx", world.Queue, "delay") }
-	noWaitQueue := func(w *world.World) { spoilWaitQueue(w, "orders.wait.5s") }
+	noWaitQueue := func(w *world.World) { story.SpoilWaitQueue(w, "orders.wait.5s") }
 
 	for name, c := range map[string]struct {
 		ttl     time.Duration
@@ -69,13 +70,13 @@ func TestBackupIsWrittenOnlyWhereNothingElseKeepsTheMessage(t *testing.T) {
 		prepare func(*world.World)
 		backups int
 	}{
-		"moved, under an hour":        {59 * time.Minute, []string{withManagement}, unbound, 1},
-		"moved, an hour":              {time.Hour, []string{withManagement}, unbound, 0},
-		"moved, and kept":             {59 * time.Minute, []string{withManagement}, bound, 0},
-		"the move fails":              {2 * time.Hour, []string{withManagement}, noWaitQueue, 1},
-		"ordered":                     {2 * time.Hour, []string{withManagement, ordered}, unbound, 1},
-		"ordered, and kept":           {2 * time.Hour, []string{withManagement, ordered}, bound, 0},
-		"ordered, in a retry loop":    {2 * time.Hour, []string{withManagement, ordered}, loop, 1},
+		"moved, under an hour":        {59 * time.Minute, []string{story.WithManagement}, unbound, 1},
+		"moved, an hour":              {time.Hour, []string{story.WithManagement}, unbound, 0},
+		"moved, and kept":             {59 * time.Minute, []string{story.WithManagement}, bound, 0},
+		"the move fails":              {2 * time.Hour, []string{story.WithManagement}, noWaitQueue, 1},
+		"ordered":                     {2 * time.Hour, []string{story.WithManagement, ordered}, unbound, 1},
+		"ordered, and kept":           {2 * time.Hour, []string{story.WithManagement, ordered}, bound, 0},
+		"ordered, in a retry loop":    {2 * time.Hour, []string{story.WithManagement, ordered}, loop, 1},
 		"ordered, with unread routes": {2 * time.Hour, []string{ordered}, unbound, 1},
 	} {
 		t.Run(name, func(t *testing.T) {

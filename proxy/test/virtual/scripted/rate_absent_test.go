@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -17,7 +18,7 @@ func TestWithoutARateAGoodMessageHardlyWaitsBehindRejections(t *testing.T) {
 		wait   string
 	}{
 		"the health path hangs":     {world.Reply{Hang: true}, "10s..11s"},
-		"it is overloaded":          {limitedFor("60"), "0s..1s"},
+		"it is overloaded":          {story.LimitedFor("60"), "0s..1s"},
 		"another dependency is out": {world.Reply{Status: http.StatusServiceUnavailable}, "0s..1s"},
 	} {
 		world.RunCase(t, name, withOneWorker, func(_ *testing.T, w *world.World) {
@@ -44,7 +45,7 @@ func TestWithoutARateAGoodMessageHardlyWaitsBehindRejections(t *testing.T) {
 
 func TestWithoutARateAHealthPathsRetryAfterDelaysNoResume(t *testing.T) {
 	world.Run(t, withOneWorker, func(_ *testing.T, w *world.World) {
-		w.HandleGet(world.Always(limitedFor("60")))
+		w.HandleGet(world.Always(story.LimitedFor("60")))
 		w.Start("first")
 		w.Publish("a")
 		time.Sleep(10 * time.Second)

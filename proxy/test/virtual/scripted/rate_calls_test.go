@@ -11,36 +11,11 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/admin/retrynow"
 	"rabbitonce/proxy/status"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
 func callCount(w *world.World) int { return len(w.Requests()) + len(w.Gets()) }
-
-// noticesFrom returns the texts of a replica's notices of at least this severity.
-func noticesFrom(r *world.Replica, severity status.Severity) string {
-	_, queues := r.PageSnapshots()
-
-	var texts []string
-	for _, n := range queues[0].Notices() {
-		if n.Severity >= severity {
-			texts = append(texts, n.What, n.Said)
-		}
-	}
-	return strings.Join(texts, "\n")
-}
-
-func warningsIn(w *world.World) (lines []string) {
-	for _, line := range w.Logs() {
-		if line.Level == "WARN" || line.Level == "ERROR" {
-			lines = append(lines, line.String())
-		}
-	}
-	return lines
-}
-
-func limitedFor(seconds string) world.Reply {
-	return world.Reply{Status: http.StatusTooManyRequests, Header: http.Header{"Retry-After": {seconds}}}
-}
 
 func TestWhatAQueueCostsInCalls(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -61,10 +36,10 @@ func TestWhatAQueueCostsInCalls(t *testing.T) {
 				return callCount(w) - before - messages
 			}
 
-			w.Want("a quiet queue", cost(10, func() { app.publishEach(time.Minute, idsLike("quiet", 10)...) }), c.quiet)
+			w.Want("a quiet queue", cost(10, func() { app.publishEach(time.Minute, world.IDs("quiet", 10)...) }), c.quiet)
 			w.Want("an idle queue", cost(0, func() { time.Sleep(time.Hour) }), c.idle)
 			w.Want("a backlog", cost(100, func() {
-				w.Publish(idsLike("backlog", 100)...)
+				w.Publish(world.IDs("backlog", 100)...)
 				time.Sleep(105 * time.Second)
 			}), c.backlog)
 		})
@@ -79,14 +54,14 @@ func TestBatchesAndTheirLoginsShareTheRate(t *testing.T) {
 			if r.Path != "/messages" {
 				return nil
 			}
-			return new(listed(entriesOf(r)))
+			return new(story.Listed(story.EntriesOf(r)))
 		}})
 		limit := app.limit(time.Second, 0, http.StatusServiceUnavailable)
 		app.start("FORWARD_RATE=0.9")
 
 		for round := range 3 {
 			time.Sleep(time.Minute)
-			w.Publish(idsLike(fmt.Sprint("round", round), 20)...)
+			w.Publish(world.IDs(fmt.Sprint("round", round), 20)...)
 			time.Sleep(20 * time.Second)
 		}
 
@@ -117,7 +92,7 @@ func TestASlowApplicationStartsAndAHangingOneNamesTheTimeLimit(t *testing.T) {
 			w.HandleGet(world.Always(world.Reply{Hang: true}))
 			r = r.StartAgain()
 			time.Sleep(time.Minute)
-			w.WantText("the page", noticesFrom(r, status.SeverityStopped), " in 10s")
+			w.WantText("the page", story.NoticesFrom(r, status.SeverityStopped), " in 10s")
 		})
 	}
 }
@@ -150,14 +125,14 @@ func TestARejectionWaitsOutAnEarlier429ForItsOwnHealthCheck(t *testing.T) {
 
 		w.Publish("declined")
 		w.AwaitRequest("declined", 1)
-		app.set(answering("/me", limitedFor("30")))
+		app.set(answering("/me", story.LimitedFor("30")))
 		time.Sleep(1500 * time.Millisecond)
 		w.Want("the latest health check", w.Gets()[len(w.Gets())-1].Status, http.StatusTooManyRequests)
 		refusedAt := len(w.Gets())
 
 		app.set(shopHabits{denied: world.Always(world.Reply{Status: http.StatusBadRequest})})
 		app.revoke()
-		ids := idsLike("good", 30)
+		ids := world.IDs("good", 30)
 		w.Publish(ids...)
 		time.Sleep(5 * time.Minute)
 
@@ -172,8 +147,8 @@ func TestTheRetryAfterOfAHealthCheckIsObeyedForAMinuteAtMost(t *testing.T) {
 		reply world.Reply
 		gap   string
 	}{
-		"20 seconds":  {limitedFor("20"), "20s"},
-		"an hour":     {limitedFor("3600"), "1m"},
+		"20 seconds":  {story.LimitedFor("20"), "20s"},
+		"an hour":     {story.LimitedFor("3600"), "1m"},
 		"maintenance": {world.Reply{Status: http.StatusServiceUnavailable, Header: http.Header{"Retry-After": {"3600"}}}, "1.5s..2.5s"},
 	} {
 		runPlainShop(t, name, withFixedToken, func(t *testing.T, w *world.World, app *shop) {
@@ -293,14 +268,14 @@ func TestAStartWarnsOnlyIfTheServiceStaysAway(t *testing.T) {
 
 	runPlainShop(t, "it waits for its turns", settings, func(_ *testing.T, w *world.World, app *shop) {
 		r := app.start("FORWARD_RATE=0.1")
-		w.WantText("the page", noticesFrom(r, status.SeverityInfo), "wait for FORWARD_RATE")
+		w.WantText("the page", story.NoticesFrom(r, status.SeverityInfo), "wait for FORWARD_RATE")
 
 		for range 60 {
-			w.Want("warnings on the page", noticesFrom(r, status.SeverityWarning), "")
+			w.Want("warnings on the page", story.NoticesFrom(r, status.SeverityWarning), "")
 			time.Sleep(time.Second)
 		}
 		r.WantMetric("rabbitonce_service_up", 1)
-		w.Want("warnings", warningsIn(w), []string(nil))
+		w.Want("warnings", story.WarningsIn(w), []string(nil))
 	})
 
 	for startsAfter, warnings := range map[time.Duration]int{4 * time.Second: 0, 25 * time.Second: 0, time.Minute: 1} {
@@ -311,7 +286,7 @@ func TestAStartWarnsOnlyIfTheServiceStaysAway(t *testing.T) {
 			w.SetDown(world.ServiceAddress, false)
 			time.Sleep(time.Minute)
 
-			w.Want("warnings", len(warningsIn(w)), warnings)
+			w.Want("warnings", len(story.WarningsIn(w)), warnings)
 		})
 	}
 }
@@ -338,8 +313,8 @@ func TestARevokedKeyOfAnIdleSearchWarnsAndAnOutageDoesNot(t *testing.T) {
 
 				app.set(everything(answer))
 				time.Sleep(time.Hour)
-				w.WantText("the page", noticesFrom(r, status.SeverityInfo), "the service's search")
-				w.Want("warns", strings.Contains(noticesFrom(r, status.SeverityWarning), warning), warns)
+				w.WantText("the page", story.NoticesFrom(r, status.SeverityInfo), "the service's search")
+				w.Want("warns", strings.Contains(story.NoticesFrom(r, status.SeverityWarning), warning), warns)
 			})
 		}
 	}
@@ -368,7 +343,7 @@ func TestAFailingAnswerIsShownOnlyWhereResponsesMayAppear(t *testing.T) {
 
 			checked := w.Command("check").Stdout
 			w.WantText("check", strings.Join(strings.Fields(checked), " "), said)
-			w.WantText("the notice", noticesFrom(r, status.SeverityWarning), said)
+			w.WantText("the notice", story.NoticesFrom(r, status.SeverityWarning), said)
 			w.Want("check shows a secret or an escape",
 				strings.Contains(checked, "Bearer fixed") || strings.Contains(checked, "\x1b"), false)
 

@@ -9,6 +9,7 @@ import (
 
 	"rabbitonce/proxy/status"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -56,7 +57,7 @@ func TestCheckCountsAsOneMoreReplica(t *testing.T) {
 	runPlainShop(t, "in a backlog", withFixedToken, func(_ *testing.T, w *world.World, app *shop) {
 		limit := app.limit(time.Second, 2, http.StatusServiceUnavailable)
 		app.start(rate)
-		w.Publish(idsLike("good", 25)...)
+		w.Publish(world.IDs("good", 25)...)
 
 		for range 2 {
 			time.Sleep(7 * time.Second)
@@ -133,9 +134,9 @@ func TestARestartDoesNotWarnOfAMinuteThatItHasNotSeen(t *testing.T) {
 
 		r = r.StartAgain()
 		time.Sleep(15 * time.Second)
-		must.Omit(t, noticesFrom(r, status.SeverityWarning), notice)
+		must.Omit(t, story.NoticesFrom(r, status.SeverityWarning), notice)
 
 		time.Sleep(time.Minute)
-		must.Contain(t, noticesFrom(r, status.SeverityWarning), notice)
+		must.Contain(t, story.NoticesFrom(r, status.SeverityWarning), notice)
 	})
 }

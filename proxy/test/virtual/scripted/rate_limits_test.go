@@ -141,7 +141,7 @@ func (c limitCase) run(t *testing.T, kind string) {
 		limit := app.limit(c.interval, c.burst, c.status)
 
 		rate := 0.9 / c.interval.Seconds() / float64(c.replicas)
-		for _, replica := range idsLike("replica", c.replicas) {
+		for _, replica := range world.IDs("replica", c.replicas) {
 			w.Start(replica, fmt.Sprint("FORWARD_RATE=", rate))
 		}
 

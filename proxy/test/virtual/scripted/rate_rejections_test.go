@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -20,7 +21,7 @@ func TestWithoutASessionALimitedHealthPathHoldsUpNoMessage(t *testing.T) {
 		w.Publish(workloads["a fifth rejected"].ids(100)...)
 
 		time.Sleep(500 * time.Millisecond)
-		app.set(answering("/me", limitedFor("60")))
+		app.set(answering("/me", story.LimitedFor("60")))
 		time.Sleep(12 * time.Second) // 100 messages and 20 checks
 
 		w.Want("orders", len(app.savedIDs()), 81)
@@ -36,10 +37,10 @@ func TestWithASessionALimitedHealthPathIsNamedUntilItPasses(t *testing.T) {
 	} {
 		runPlainShop(t, name, settings, func(_ *testing.T, w *world.World, app *shop) {
 			r := app.start("FORWARD_RATE=10", "FORWARD_ON_UNKNOWN=retry")
-			warns := func() bool { return strings.Contains(renderedPage(r), limitedHealthWarning) }
+			warns := func() bool { return strings.Contains(story.StatusPageOf(r), limitedHealthWarning) }
 			app.publishEach(time.Second, "first")
 
-			app.set(answering("/me", limitedFor("60")))
+			app.set(answering("/me", story.LimitedFor("60")))
 			app.publishEach(10*time.Second, "declined-1", "declined-2")
 			w.Want("dead letters during the pause", deadLetterCount(w), 1)
 			w.Want("the page warns", warns(), true)
@@ -57,7 +58,7 @@ func TestALimitedHealthPathDoesNotHideTheEndOfAFixedToken(t *testing.T) {
 		app.start("FORWARD_RATE=10", "FORWARD_ON_UNKNOWN=retry")
 		app.publishEach(time.Second, "first")
 
-		limited := answering("/me", limitedFor("30"))
+		limited := answering("/me", story.LimitedFor("30"))
 		limited.denied = world.Always(world.Reply{Status: http.StatusBadRequest})
 		app.set(limited)
 		app.revoke()
@@ -72,7 +73,7 @@ func TestALimitedHealthPathForWhichNothingWaitsCausesNoWarning(t *testing.T) {
 	runPlainShop(t, "one rejection", loggingInAtTheShop, func(_ *testing.T, w *world.World, app *shop) {
 		app.start("FORWARD_RATE=10", "FORWARD_ON_UNKNOWN=retry")
 		app.publishEach(time.Second, "first")
-		app.set(answering("/me", limitedFor("60")))
+		app.set(answering("/me", story.LimitedFor("60")))
 		app.publishEach(5*time.Second, "declined")
 
 		w.WantFinished("declined rejected")
@@ -92,6 +93,6 @@ func TestTheFirstDeadLetterKeepsItsAnswerDuringAShutdown(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		w.WantFinished("declined rejected")
-		w.WantText("the dead letter", firstDeadLetterHeaders(w), fmt.Sprint("status:", http.StatusUnprocessableEntity), "declined for")
+		w.WantText("the dead letter", story.FirstDeadLetterHeaders(w), fmt.Sprint("status:", http.StatusUnprocessableEntity), "declined for")
 	})
 }

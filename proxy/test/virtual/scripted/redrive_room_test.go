@@ -12,6 +12,7 @@ import (
 
 	"rabbitonce/proxy/test/kit/fakebroker"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -28,17 +29,17 @@ func limitedTo(length int64) world.Options {
 
 // wantNoneLost checks that the queue has the first n of all dead letters, and the dead-letter queue the others.
 func wantNoneLost(w *world.World, all []string, n int) {
-	w.Want("the queue", idsInQueue(w, world.Queue), all[:n])
-	w.Want("dead letters", len(idsInQueue(w, world.DeadLetterQueue)), len(all)-n)
+	w.Want("the queue", story.IDsInQueue(w, world.Queue), all[:n])
+	w.Want("dead letters", len(story.IDsInQueue(w, world.DeadLetterQueue)), len(all)-n)
 }
 
 func TestPuttingBackKeepsPaceWithAQueueThatDropsItsOldest(t *testing.T) {
 	for name, command := range commandsThatPutBack {
 		world.RunCase(t, name, limitedTo(20), func(_ *testing.T, w *world.World) {
 			w.Declare(world.DeadLetterQueue, nil)
-			all := fillDeadLetterQueue(w, 150)
+			all := story.FillDeadLetterQueue(w, 150)
 			w.Handle(world.Always(world.Reply{Delay: 4 * time.Second}))
-			startSettled(w, "first")
+			story.StartSettled(w, "first")
 
 			w.Want("the exit code", w.Command(command...).Code, 0)
 			time.Sleep(10 * time.Minute)
@@ -53,7 +54,7 @@ func TestPuttingBackStopsIfNoRoomComes(t *testing.T) {
 	for name, command := range commandsThatPutBack {
 		world.RunCase(t, name, limitedTo(100), func(t *testing.T, w *world.World) {
 			w.Declare(world.DeadLetterQueue, nil)
-			all := fillDeadLetterQueue(w, 150)
+			all := story.FillDeadLetterQueue(w, 150)
 
 			result := w.Command(command...)
 
@@ -86,7 +87,7 @@ func TestPuttingBackMindsEachKindOfLengthLimit(t *testing.T) {
 				w.Broker.SetPolicy(fakebroker.Policy{Name: "limit", Pattern: "^orders$", Definition: c.policy})
 			}
 			w.Declare(world.DeadLetterQueue, nil)
-			all := fillDeadLetterQueue(w, 8)
+			all := story.FillDeadLetterQueue(w, 8)
 
 			result := w.Command("redrive", world.Queue)
 
@@ -102,9 +103,9 @@ func TestWaitingForRoomHoldsNoSkippedDeadLetterUntilTheConsumerTimeout(t *testin
 
 	world.Run(t, options, func(t *testing.T, w *world.World) {
 		w.Declare(world.DeadLetterQueue, nil)
-		all := fillDeadLetterQueue(w, 200)
+		all := story.FillDeadLetterQueue(w, 200)
 		w.Handle(world.Always(world.Reply{Delay: 20 * time.Second}))
-		startSettled(w, "first")
+		story.StartSettled(w, "first")
 
 		result := w.Command("redrive", world.Queue, "--id", strings.Join(all[1:], ","))
 
@@ -113,7 +114,7 @@ func TestWaitingForRoomHoldsNoSkippedDeadLetterUntilTheConsumerTimeout(t *testin
 		w.Want("it ended before the consumer timeout", w.Elapsed() < 30*time.Minute, true)
 
 		time.Sleep(time.Hour)
-		left := idsInQueue(w, world.DeadLetterQueue)
+		left := story.IDsInQueue(w, world.DeadLetterQueue)
 		w.Want("the skipped one is left", slices.Contains(left, all[0]), true)
 		w.Want("processed or left", len(w.Requests())+len(left), len(all))
 	})
@@ -178,8 +179,8 @@ func TestADeadLetterAboveTheByteLimitStaysAndBlocksNoOther(t *testing.T) {
 
 			w.Want("the exit code", result.Code, 1)
 			must.Contain(t, result.Stderr, large[0], "1001 bytes", "max-length-bytes 1000", "raise the limit")
-			w.Want("the queue", slices.Sorted(slices.Values(idsInQueue(w, world.Queue))), small)
-			w.Want("dead letters", idsInQueue(w, world.DeadLetterQueue), large)
+			w.Want("the queue", slices.Sorted(slices.Values(story.IDsInQueue(w, world.Queue))), small)
+			w.Want("dead letters", story.IDsInQueue(w, world.DeadLetterQueue), large)
 			w.Want("it did not wait", w.Elapsed() < time.Minute, true)
 		})
 	}
@@ -188,7 +189,7 @@ func TestADeadLetterAboveTheByteLimitStaysAndBlocksNoOther(t *testing.T) {
 func TestAQueueOfLengthZeroGetsNoDeadLetters(t *testing.T) {
 	world.Run(t, limitedTo(0), func(t *testing.T, w *world.World) {
 		w.Declare(world.DeadLetterQueue, nil)
-		all := fillDeadLetterQueue(w, 5)
+		all := story.FillDeadLetterQueue(w, 5)
 
 		w.Start("first")
 		time.Sleep(5 * time.Second)
@@ -211,7 +212,7 @@ func TestPuttingBackWaitsOnceForASilentManagementAPI(t *testing.T) {
 				_, _ = io.Copy(io.Discard, conn) //nolint:errcheck // ends when the command hangs up
 			})
 			w.Declare(world.DeadLetterQueue, nil)
-			all := fillDeadLetterQueue(w, 1)
+			all := story.FillDeadLetterQueue(w, 1)
 
 			w.Want("the exit code", w.Command(command...).Code, 0)
 

@@ -8,34 +8,11 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"rabbitonce/proxy/deadletters/letter"
 	"rabbitonce/proxy/deadletters/redrive"
 	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
-
-// wantPutBack runs a redrive that must succeed with n dead letters.
-func wantPutBack(w *world.World, n int, options redrive.Options) redrive.Report {
-	report, _ := w.Redrive(options)
-	w.Want("the redrive's error and count", []any{report.Error, report.PutBack}, []any{"", n})
-	return report
-}
-
-// byReason selects dead letters expressly, so that a redrive does not leave them out.
-func byReason(reasons ...string) redrive.Options {
-	return redrive.Options{Selector: letter.Selector{Reasons: reasons}}
-}
-
-// fillDeadLetterQueue publishes n dead letters of the default queue, and returns their IDs.
-func fillDeadLetterQueue(w *world.World, n int) []string {
-	all := world.IDs("a", n)
-	for _, id := range all {
-		m := world.Message(id)
-		m.Headers = amqp.Table{"x-rabbitonce-queue": world.Queue, "x-rabbitonce-reason": "rejected", "x-rabbitonce-dead-at": "1999-01-02T03:04:05Z"}
-		w.PublishTo(world.DeadLetterQueue, m)
-	}
-	return all
-}
 
 func TestRedriveStartsEveryReasonAnew(t *testing.T) {
 	settings := []string{"RETRY_MAX_ATTEMPTS=2", "RETRY_BACKOFF=10s", "RETRY_MAX_AGE=15s", "FORWARD_ON_UNKNOWN=deadletter", "FORWARD_BRAKE_AFTER=0"}
@@ -44,7 +21,7 @@ func TestRedriveStartsEveryReasonAnew(t *testing.T) {
 			return map[string]world.Reply{"rejected": {Status: 400}, "exhausted": {Status: 404}, "old": {Status: 503}, "unknown": {Drop: true}}[r.ID]
 		})
 		first := w.Start("first")
-		publishExpiring(w, "rejected", "1000")
+		story.PublishExpiring(w, "rejected", "1000")
 		w.Publish("exhausted", "old", "unknown", "")
 		w.Until(time.Minute)
 		w.PublishTo(world.Queue, amqp.Publishing{MessageId: "unknown", Body: []byte("another body")})
@@ -53,10 +30,10 @@ func TestRedriveStartsEveryReasonAnew(t *testing.T) {
 		for _, m := range w.Broker.Messages(world.DeadLetterQueue) { // as if a redrive had been killed before its acks
 			w.PublishTo(world.DeadLetterQueue, m.Publishing)
 		}
-		report := wantPutBack(w, 8, redrive.Options{})
+		report := story.WantPutBack(w, 8, redrive.Options{})
 		w.Want("reasons", report.ByReason, map[string]int{"rejected": 2, "attempts-exhausted": 2, "max-age": 2, "missing-id": 2})
-		w.Want("unknown outcomes, without their copy", wantPutBack(w, 1, byReason("unknown-outcome")).UnknownOutcome, 1)
-		wantPutBack(w, 2, byReason("conflict"))
+		w.Want("unknown outcomes, without their copy", story.WantPutBack(w, 1, story.ByReason("unknown-outcome")).UnknownOutcome, 1)
+		story.WantPutBack(w, 2, story.ByReason("conflict"))
 		w.Until(3 * time.Minute) // an expiration would act meanwhile
 		w.Handle(nil)
 		w.Start("second")
@@ -77,7 +54,7 @@ func TestRedriveRestoresWhatTheBrokerDeadLettered(t *testing.T) {
 		w.Broker.Send("shop", "new.eu", amqp.Publishing{MessageId: "a", Expiration: "1"})
 		w.PublishTo("other", amqp.Publishing{MessageId: "b", Expiration: "1"})
 		time.Sleep(time.Second)
-		report := wantPutBack(w, 1, redrive.Options{})
+		report := story.WantPutBack(w, 1, redrive.Options{})
 		w.Want("by reason, by the broker, of other queues", []int{report.ByReason["broker-expired"], report.ByBroker, report.OtherQueues}, []int{1, 1, 1})
 		w.Start("first")
 		time.Sleep(time.Second)
@@ -85,17 +62,17 @@ func TestRedriveRestoresWhatTheBrokerDeadLettered(t *testing.T) {
 		for name, want := range map[string]string{"Exchange": "shop", "Routing-Key": "new.eu", "Header-x-death": ""} {
 			w.Want(name, w.Requests()[0].Header.Get("RabbitMQ-"+name), want)
 		}
-		w.Want("dead letters", idsInQueue(w, world.DeadLetterQueue), []string{"b"})
+		w.Want("dead letters", story.IDsInQueue(w, world.DeadLetterQueue), []string{"b"})
 	})
 }
 
 func TestRedriveKeepsItsRateAndOrderAndShowsProgress(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Declare(world.DeadLetterQueue, nil)
-		all := fillDeadLetterQueue(w, 500)
+		all := story.FillDeadLetterQueue(w, 500)
 		w.WantText("the progress", redriveForAMinute(w, "--rate", "50", "--limit", "101"), " handled")
 		w.WantDuration("the run", w.Elapsed(), "2s")
-		w.Want("the queue", idsInQueue(w, world.Queue), all[:101])
+		w.Want("the queue", story.IDsInQueue(w, world.Queue), all[:101])
 
 		var both sync.WaitGroup
 		for range 2 {
@@ -106,7 +83,7 @@ func TestRedriveKeepsItsRateAndOrderAndShowsProgress(t *testing.T) {
 			})
 		}
 		both.Wait()
-		w.Want("the queue after two runs at once", slices.Sorted(slices.Values(idsInQueue(w, world.Queue))), slices.Sorted(slices.Values(all)))
+		w.Want("the queue after two runs at once", slices.Sorted(slices.Values(story.IDsInQueue(w, world.Queue))), slices.Sorted(slices.Values(all)))
 		w.WantDeadLetters()
 	})
 }
@@ -122,16 +99,16 @@ func TestRedriveStopsAtTroubleAndLosesNothing(t *testing.T) {
 	} {
 		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
 			w.Declare(world.DeadLetterQueue, nil)
-			all := fillDeadLetterQueue(w, 10)
+			all := story.FillDeadLetterQueue(w, 10)
 			time.AfterFunc(2500*time.Millisecond, func() { c.trouble(w.Broker) })
 			w.WantText("the output", redriveForAMinute(w, "--rate", "1"), c.words...)
 			w.Broker.Start()
 			time.Sleep(time.Second)
-			w.Want("dead letters", idsInQueue(w, world.DeadLetterQueue), all[3:])
+			w.Want("dead letters", story.IDsInQueue(w, world.DeadLetterQueue), all[3:])
 			w.Want("the queue exists", slices.Contains(w.Broker.Queues(), world.Queue), name != "deleted queue")
 			w.Declare(world.Queue, nil)
 			time.AfterFunc(time.Minute, func() { w.Broker.SetAlarm(false) })
-			wantPutBack(w, 7, redrive.Options{}) // it waits for the end of an alarm
+			story.WantPutBack(w, 7, redrive.Options{}) // it waits for the end of an alarm
 		})
 	}
 }
@@ -152,19 +129,19 @@ func TestRunsThatSkipDeadLettersLeaveThemInOrder(t *testing.T) {
 		n, moved  int
 	}{
 		"listings":               {limited, redrive.Options{DryRun: true}, 2100, 2100},
-		"no match":               {limited, byReason("conflict"), 3, 3},
+		"no match":               {limited, story.ByReason("conflict"), 3, 3},
 		"listings, classic":      {amqp.Table{"x-queue-type": "classic"}, redrive.Options{DryRun: true}, 300, 0},
 		"listings, auto-deleted": {nil, redrive.Options{DryRun: true}, 100, 0},
 	} {
 		world.RunCase(t, name, world.Options{Broker: fakebroker.Options{Version: "4.0.5"}}, func(t *testing.T, w *world.World) {
 			if w.Declare(world.DeadLetterQueue, c.arguments); c.arguments == nil {
-				declareAutoDelete(t, w, nil, world.DeadLetterQueue)
+				story.DeclareAutoDelete(t, w, nil, world.DeadLetterQueue)
 			}
-			all := fillDeadLetterQueue(w, c.n)
+			all := story.FillDeadLetterQueue(w, c.n)
 			for _, moved := range []int{0, 0, c.moved, 0} {
 				report, _ := w.Redrive(c.options)
 				w.Want("error, looked at and moved", []any{report.Error, report.LookedAt, report.MovedToEnd}, []any{"", c.n, moved})
-				w.Want("all are left in order", slices.Equal(idsInQueue(w, world.DeadLetterQueue), all), true)
+				w.Want("all are left in order", slices.Equal(story.IDsInQueue(w, world.DeadLetterQueue), all), true)
 			}
 			w.WantSettled()
 		})

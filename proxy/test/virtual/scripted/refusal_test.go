@@ -13,6 +13,7 @@ import (
 	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/test/kit/fakebroker"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -23,7 +24,7 @@ func runWithRefusedDeadLetters(t *testing.T, test func(w *world.World, makeRoom 
 	t.Helper()
 	world.Run(t, unbraked, func(_ *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Status: 422, Body: "no\xff"}))
-		test(w, blockDeadLetterQueue(w))
+		test(w, story.BlockDeadLetterQueue(w))
 	})
 }
 
@@ -39,7 +40,7 @@ func TestRefusedDeadLettersLeaveHalfThePrefetchFree(t *testing.T) {
 		w.Publish("late")
 		time.Sleep(100 * time.Millisecond)
 		w.WantQueue("orders.wait.30s", 9, 0)
-		w.Want("the late one stays", slices.Contains(idsInQueue(w, world.Queue), "late"), true)
+		w.Want("the late one stays", slices.Contains(story.IDsInQueue(w, world.Queue), "late"), true)
 		makeRoom()
 		w.Until(2 * time.Minute)
 		w.WantQueue(world.DeadLetterQueue, 17, 0)
@@ -118,7 +119,7 @@ func (c refusalCase) deadLetterAfter(t *testing.T, refusal time.Duration, restar
 		dead[change.Key] = change.Record != nil && change.Record.State == dedup.StateDead
 	}
 	world.RunSerially(t, options, func(_ *testing.T, w *world.World) {
-		makeRoom := blockDeadLetterQueue(w)
+		makeRoom := story.BlockDeadLetterQueue(w)
 		w.Script("taken", world.Reply{})
 		w.Publish("taken")
 		w.Handle(world.Always(world.Reply{Status: c.status, Body: "no\xff"}))
@@ -169,7 +170,7 @@ func TestARefusedDeadLetterEndsAsItWouldHaveAtOnce(t *testing.T) {
 
 func TestADeadLetterThatNoQueueAcceptsKeepsItsRecordAndLetsItsSuccessorStart(t *testing.T) {
 	runWithRefusedDeadLetters(t, func(w *world.World, _ func()) {
-		remove := spoilWaitQueue(w, "orders.wait.30s")
+		remove := story.SpoilWaitQueue(w, "orders.wait.30s")
 		w.Script("next", world.Reply{})
 		w.Publish("a", "next")
 		r := w.Start("first", "ORDERING=queue", "DEDUP_RETENTION=2m", "RETRY_MAX_AGE=30s", "RETRY_BACKOFF=30s")

@@ -8,6 +8,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -55,7 +56,7 @@ func wantFailedWithKey(w *world.World, key string) {
 }
 
 func TestDeadLetterThatHasWaitedTakesTheKeyThatIsBound(t *testing.T) {
-	for name, environ := range map[string][]string{"read": {withManagement}, "unread": nil} {
+	for name, environ := range map[string][]string{"read": {story.WithManagement}, "unread": nil} {
 		for bound, arrivesWith := range map[string]string{publishedKey: publishedKey, world.Queue: world.Queue, "audit": publishedKey} {
 			runRejectingAfterAWait(t, name+" "+bound, environ, func(w *world.World) {
 				w.Broker.Bind("dlx", bound, "failed")
@@ -74,7 +75,7 @@ func TestDeadLetterThatHasWaitedTakesTheKeyThatIsBound(t *testing.T) {
 }
 
 func TestUnroutableDeadLetterWaitsForEitherBinding(t *testing.T) {
-	for name, environ := range map[string][]string{"read": {withManagement}, "unread": nil} {
+	for name, environ := range map[string][]string{"read": {story.WithManagement}, "unread": nil} {
 		for _, key := range []string{publishedKey, world.Queue} {
 			runRejectingAfterAWait(t, name+" "+key, environ, func(w *world.World) {
 				w.Broker.Bind("dlx", "other", "failed")
@@ -100,7 +101,7 @@ func TestRejectIsNotHeldUpByAGuess(t *testing.T) {
 		headers    amqp.Table
 		warnings   int
 	}{
-		"known to route":      {environ: []string{withManagement}, unwritable: "dlx"},
+		"known to route":      {environ: []string{story.WithManagement}, unwritable: "dlx"},
 		"no write permission": {unwritable: "dlx", warnings: 1},
 		"a delayed message":   {unwritable: "shop", headers: amqp.Table{"x-delay": int64(1000)}, warnings: 1},
 	} {
@@ -116,7 +117,7 @@ func TestRejectIsNotHeldUpByAGuess(t *testing.T) {
 		})
 	}
 
-	runRejectingAfterAWait(t, "only the CC key is bound", []string{withManagement}, func(w *world.World) {
+	runRejectingAfterAWait(t, "only the CC key is bound", []string{story.WithManagement}, func(w *world.World) {
 		w.Broker.Bind("dlx", "audit", "failed")
 		w.Script("a", world.Reply{Status: 422})
 		w.Start("first")
@@ -130,7 +131,7 @@ func TestCopyForTheDeadLetterExchange(t *testing.T) {
 		w.Declare("audit", nil)
 		w.Broker.Bind("dlx", publishedKey, "audit")
 		w.Broker.Bind("dlx", publishedKey, "failed")
-		w.Broker.SetPolicy(fakebroker.Policy{Name: "full", Pattern: "^failed$", Definition: object{"max-length": 0, "overflow": "reject-publish"}})
+		w.Broker.SetPolicy(fakebroker.Policy{Name: "full", Pattern: "^failed$", Definition: story.Definition{"max-length": 0, "overflow": "reject-publish"}})
 		w.Start("first")
 		publishOrder(w, nil)
 		w.Want("at most four copies in two minutes", len(w.Broker.Messages("audit")) <= 4, true)

@@ -8,6 +8,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/deadletters/redrive"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -46,7 +47,7 @@ func TestRejectedMessageCanBeRedrivenUnlessItsOutcomeIsUnknown(t *testing.T) {
 
 		_, err := w.Redrive(redrive.Options{})
 		w.WantText("a redrive without a source", fmt.Sprint(err), "--from")
-		w.Want("dead letters without a dead-id", wantPutBack(w, 2, redrive.Options{From: "graveyard"}).ByBroker, 2)
+		w.Want("dead letters without a dead-id", story.WantPutBack(w, 2, redrive.Options{From: "graveyard"}).ByBroker, 2)
 		for _, m := range []amqp.Publishing{{Body: []byte("no ID")}, {MessageId: "a", Body: []byte("conflict")}} {
 			time.Sleep(5 * time.Second)
 			w.PublishTo(world.Queue, m)
@@ -83,7 +84,7 @@ func TestRejectThatIsLostWithItsSessionKeepsTheRecord(t *testing.T) {
 			leg.Stall(true)
 		}
 		w.Until(5 * time.Second)
-		cutFromBroker(w, "first")
+		story.CutFromBroker(w, "first")
 		w.Until(time.Minute)
 		wantRejected(w, "body of a")
 		w.WantRequests("a #1 400")

@@ -11,17 +11,9 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
-
-const skippedInARow = "messages in a row were skipped as duplicates"
-
-// runWithInput runs a command line, wants its exit code, and returns its notes followed by its output.
-func runWithInput(w *world.World, line, input string, code int, settings ...string) string {
-	got := w.StartCommand(world.Call{Args: strings.Fields(line), Stdin: strings.NewReader(input), Environ: settings}).Wait()
-	w.Want("the exit code of "+line+", after "+got.Stderr, got.Code, code)
-	return got.Stderr + got.Stdout
-}
 
 // firstPrintedCommand returns the arguments of the command in the first line of an output.
 func firstPrintedCommand(output string) string {
@@ -30,30 +22,25 @@ func firstPrintedCommand(output string) string {
 	return arguments
 }
 
-func publishThenWait(w *world.World, pause time.Duration, ids ...string) {
-	w.Publish(ids...)
-	time.Sleep(pause)
-}
-
 func TestASkippedReplayIsReportedAndWorksAfterForget(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		lost := world.IDs("lost", 120)
 		w.Start("first")
-		publishThenWait(w, 5*time.Minute, "saved")
-		publishThenWait(w, time.Minute, lost...)
+		story.PublishThenWait(w, 5*time.Minute, "saved")
+		story.PublishThenWait(w, time.Minute, lost...)
 
-		publishThenWait(w, time.Minute, lost...)
-		publishThenWait(w, time.Second, "new")
-		w.WantLogged(1, "many "+skippedInARow)
-		must.Contain(t, w.Command("inspect", world.Queue).Stdout, skippedInARow, "120 in a row", "forget orders --done --ids FILE --dry-run")
+		story.PublishThenWait(w, time.Minute, lost...)
+		story.PublishThenWait(w, time.Second, "new")
+		w.WantLogged(1, "many "+story.SkippedInARow)
+		must.Contain(t, w.Command("inspect", world.Queue).Stdout, story.SkippedInARow, "120 in a row", "forget orders --done --ids FILE --dry-run")
 
-		counted := runWithInput(w, "forget orders --done --since 3m --until 30s --dry-run", "", 0)
+		counted := story.RunWithInput(w, "forget orders --done --since 3m --until 30s --dry-run", "", 0)
 		must.Contain(t, counted, "would forget: 120", "another time: 2")
-		must.Contain(t, runWithInput(w, firstPrintedCommand(counted), "", 0), "forgotten: 120")
+		must.Contain(t, story.RunWithInput(w, firstPrintedCommand(counted), "", 0), "forgotten: 120")
 
-		publishThenWait(w, 15*time.Minute, append(lost, "saved", "new")...)
+		story.PublishThenWait(w, 15*time.Minute, append(lost, "saved", "new")...)
 		w.Want("requests", len(w.Requests()), 2*120+2)
-		must.Omit(t, w.Command("inspect", world.Queue).Stdout, skippedInARow)
+		must.Omit(t, w.Command("inspect", world.Queue).Stdout, story.SkippedInARow)
 	})
 }
 
@@ -61,9 +48,9 @@ func TestDuplicatesAmongNewMessagesAreNoRun(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
 		w.Start("first")
 		for _, id := range world.IDs("resent", 60) {
-			publishThenWait(w, time.Second, id, id, id)
+			story.PublishThenWait(w, time.Second, id, id, id)
 		}
-		w.WantLogged(0, "many "+skippedInARow)
+		w.WantLogged(0, "many "+story.SkippedInARow)
 	})
 }
 
@@ -75,15 +62,15 @@ func TestForgetKeepsUnfinishedWorkAndLaterSuccesses(t *testing.T) {
 			w.Script("running", world.Reply{Delay: 20 * time.Second})
 			w.Script("failed", world.Reply{Status: 500}, world.Reply{Status: 500}, world.Reply{Status: 500}, world.Reply{})
 			w.Start("first")
-			publishThenWait(w, 5*time.Second, "done", "running", "failed")
+			story.PublishThenWait(w, 5*time.Second, "done", "running", "failed")
 
-			output := runWithInput(w, "forget orders --done "+selection, list, 0)
+			output := story.RunWithInput(w, "forget orders --done "+selection, list, 0)
 			must.Contain(t, output, "forgotten: 1\n", "have not succeeded: 2")
 			w.WantRecord("running", dedup.StateProcessing)
 			w.WantRecord("failed", dedup.StateWaiting)
 
-			publishThenWait(w, 5*time.Minute, "done")
-			must.Contain(t, runWithInput(w, firstPrintedCommand(output), list, 1), "forgotten: 0\n", "another time: 3")
+			story.PublishThenWait(w, 5*time.Minute, "done")
+			must.Contain(t, story.RunWithInput(w, firstPrintedCommand(output), list, 1), "forgotten: 0\n", "another time: 3")
 		})
 	}
 }
@@ -92,11 +79,11 @@ func TestForgetOfAListNamesWhatItLeaves(t *testing.T) {
 	world.Run(t, world.Options{Environ: []string{"DEDUP_ID_FROM=message-id,correlation-id"}}, func(t *testing.T, w *world.World) {
 		w.Start("first")
 		w.PublishTo(world.Queue, amqp.Publishing{CorrelationId: "both"}, amqp.Publishing{CorrelationId: "fallback"})
-		publishThenWait(w, 5*time.Second, "both", "007")
+		story.PublishThenWait(w, 5*time.Second, "both", "007")
 
-		must.Contain(t, runWithInput(w, "forget orders --done --ids -", "both\nfallback\nfallback\n7\n", 1),
+		must.Contain(t, story.RunWithInput(w, "forget orders --done --ids -", "both\nfallback\nfallback\n7\n", 1),
 			"forgotten: 1\n", "several records: 1, such as both", "without a record: 1, such as 7", "--source")
-		must.Contain(t, runWithInput(w, "forget orders --done --ids - --source correlation-id --json", "both", 0), `"deleted": 1`)
+		must.Contain(t, story.RunWithInput(w, "forget orders --done --ids - --source correlation-id --json", "both", 0), `"deleted": 1`)
 		w.WantRecord("both", dedup.StateDone)
 	})
 }
@@ -104,7 +91,7 @@ func TestForgetOfAListNamesWhatItLeaves(t *testing.T) {
 func TestForgetRefusesAnUnclearSelection(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Start("first")
-		publishThenWait(w, 5*time.Second, "a")
+		story.PublishThenWait(w, 5*time.Second, "a")
 
 		for options, want := range map[string]string{
 			"--done":                          "give an ID",
@@ -118,9 +105,9 @@ func TestForgetRefusesAnUnclearSelection(t *testing.T) {
 			"--done a --dry-run":              "leave out the ID",
 			"--done --ids -":                  "line 2",
 		} {
-			must.Contain(t, runWithInput(w, "forget orders "+options, "a\nb,c\n", 2), want)
+			must.Contain(t, story.RunWithInput(w, "forget orders "+options, "a\nb,c\n", 2), want)
 		}
-		must.Contain(t, runWithInput(w, "forget orders --done --since 1h", "", 2, "DEDUP_STORE=memory"), "restart")
+		must.Contain(t, story.RunWithInput(w, "forget orders --done --since 1h", "", 2, "DEDUP_STORE=memory"), "restart")
 		w.WantRecord("a", dedup.StateDone)
 	})
 }
@@ -130,28 +117,28 @@ func TestReusedIDsAreReplacedForAWholeSelection(t *testing.T) {
 		ids := world.IDs("counter", 60)
 		w.Script("rejected", world.Reply{Status: 422})
 		w.Start("first")
-		publishThenWait(w, 5*time.Second, "rejected")
-		publishThenWait(w, 5*time.Second, ids...)
+		story.PublishThenWait(w, 5*time.Second, "rejected")
+		story.PublishThenWait(w, 5*time.Second, ids...)
 
 		for i, id := range ids {
 			w.PublishTo(world.Queue, amqp.Publishing{MessageId: id, Body: fmt.Append(nil, "new event ", i)})
 		}
 		time.Sleep(5 * time.Second)
 		must.Contain(t, w.Command("inspect", world.Queue).Stdout, "reuses its IDs after a restore")
-		runWithInput(w, "resume orders --release-brake", "", 0)
+		story.RunWithInput(w, "resume orders --release-brake", "", 0)
 		time.Sleep(time.Minute)
 
 		const edit = "dead-letters edit orders --keep-body --reason conflict"
 		backup := filepath.Join(t.TempDir(), "originals.jsonl")
-		must.Contain(t, runWithInput(w, edit+" --yes", "", 2), "60 dead letters are selected")
-		must.Contain(t, runWithInput(w, edit+" --each", "n\n", 1), "repeats that work", "nothing was changed")
-		must.Contain(t, runWithInput(w, edit+" --each --backup "+backup, "y\n", 0), "sent under a new ID: 60")
+		must.Contain(t, story.RunWithInput(w, edit+" --yes", "", 2), "60 dead letters are selected")
+		must.Contain(t, story.RunWithInput(w, edit+" --each", "n\n", 1), "repeats that work", "nothing was changed")
+		must.Contain(t, story.RunWithInput(w, edit+" --each --backup "+backup, "y\n", 0), "sent under a new ID: 60")
 		time.Sleep(time.Minute)
 		w.Want("requests", len(w.Requests()), 121)
 
 		// A repeated edit, as after an interruption, sends duplicates.
-		runWithInput(w, "dead-letters import orders "+backup, "", 0)
-		must.Contain(t, runWithInput(w, edit+",rejected --each --yes --no-backup", "", 1), "new ID: 60", "refused: 1", "ID of its own")
+		story.RunWithInput(w, "dead-letters import orders "+backup, "", 0)
+		must.Contain(t, story.RunWithInput(w, edit+",rejected --each --yes --no-backup", "", 1), "new ID: 60", "refused: 1", "ID of its own")
 		time.Sleep(time.Minute)
 		w.Want("requests", len(w.Requests()), 121)
 		w.WantQueue(world.DeadLetterQueue, 1, 0)

@@ -10,6 +10,7 @@ import (
 	"rabbitonce/proxy/output/remedy"
 	"rabbitonce/proxy/pipeline/replicas"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -20,26 +21,26 @@ func TestAnOutdatedRowHidesNoOtherConsumerFromTheWait(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			// With this timeout, the wait ends before a killed replica counts as silent.
-			runWithOperator(t, world.Options{Environ: []string{"FORWARD_TIMEOUT=2s"}}, func(w allReplicas) {
+			story.RunWithOperator(t, world.Options{Environ: []string{"FORWARD_TIMEOUT=2s"}}, func(w story.AllReplicas) {
 				first := w.Start("first")
 				w.Start("stranger", "DEDUP_PREFIX=other")
 				time.Sleep(5 * time.Second)
 
 				event(first)
-				w.pauseFails(replicas.PauseOptions{Wait: true}, "1 other consumer(s) do not obey")
+				w.PauseFails(replicas.PauseOptions{Wait: true}, "1 other consumer(s) do not obey")
 			})
 		})
 	}
 }
 
 func TestAConsumerThatItsRowDoesNotShowYetIsNoOtherConsumer(t *testing.T) {
-	runWithOperator(t, world.Options{}, func(w allReplicas) {
+	story.RunWithOperator(t, world.Options{}, func(w story.AllReplicas) {
 		w.Start("first")
 		time.Sleep(100 * time.Millisecond)
 		w.Want("consumers", w.Broker.Consumers(world.Queue), 1)
 
-		report, err := w.operator.List(w.t.Context())
-		must.Succeed(w.t, err)
+		report, err := w.Operator.List(w.T.Context())
+		must.Succeed(w.T, err)
 		w.Want("other consumers", report.OtherConsumers, new(0))
 	})
 }
@@ -56,7 +57,7 @@ func TestOtherConsumersAreNamedInTimeToStopThemDuringTheWait(t *testing.T) {
 		followRemedy := func(line remedy.Text) {
 			if strings.HasSuffix(line.String(), "rabbitonce pause orders --wait") {
 				w.WantDuration("the time of the warning", w.Elapsed(), "5s..10s")
-				stranger.WantAdmin(pauseAndWait, http.StatusOK)
+				stranger.WantAdmin(story.PauseAndWait, http.StatusOK)
 			}
 		}
 		report, err := w.Operator().Pause(t.Context(), replicas.PauseOptions{Wait: true, Progress: followRemedy})

@@ -13,6 +13,7 @@ import (
 	"rabbitonce/proxy/output/remedy"
 	"rabbitonce/proxy/pipeline/replicas"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -22,28 +23,28 @@ func TestAllReplicasAreAwaitedWhileTheServiceMayWork(t *testing.T) {
 	working := world.Reply{Delay: 31 * time.Second}
 	for name, c := range map[string]struct {
 		reply world.Reply
-		event func(allReplicas, *world.Replica)
+		event func(story.AllReplicas, *world.Replica)
 		takes time.Duration
 	}{
 		"idle":        {},
 		"in flight":   {reply: working, takes: 30 * time.Second},
 		"answer lost": {reply: world.Reply{Drop: true}, takes: 58 * time.Second},
-		"clean exit":  {event: func(_ allReplicas, r *world.Replica) { r.Stop() }},
+		"clean exit":  {event: func(_ story.AllReplicas, r *world.Replica) { r.Stop() }},
 		"exit that cuts a request off": {
-			reply: working, event: func(_ allReplicas, r *world.Replica) { r.Stop() }, takes: 36 * time.Second,
+			reply: working, event: func(_ story.AllReplicas, r *world.Replica) { r.Stop() }, takes: 36 * time.Second,
 		},
-		"killed": {reply: working, event: func(_ allReplicas, r *world.Replica) { r.Kill() }, takes: 70 * time.Second},
+		"killed": {reply: working, event: func(_ story.AllReplicas, r *world.Replica) { r.Kill() }, takes: 70 * time.Second},
 		"killed and its row lost": {
 			reply: working,
-			event: func(w allReplicas, r *world.Replica) {
+			event: func(w story.AllReplicas, r *world.Replica) {
 				r.Kill()
-				w.loseMemos("members", "member:1")
+				w.LoseMemos("members", "member:1")
 			},
 			takes: 70 * time.Second,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			runWithOperator(t, world.Options{}, func(w allReplicas) {
+			story.RunWithOperator(t, world.Options{}, func(w story.AllReplicas) {
 				w.Script("a", c.reply)
 				w.Publish("a")
 				r := w.Start("first", "SHUTDOWN_GRACE=25s")
@@ -52,7 +53,7 @@ func TestAllReplicasAreAwaitedWhileTheServiceMayWork(t *testing.T) {
 				if c.event != nil {
 					c.event(w, r)
 				}
-				w.Want("drained", w.pauseTakes(c.takes).Drained, true)
+				w.Want("drained", w.PauseTakes(c.takes).Drained, true)
 			})
 		})
 	}
@@ -65,7 +66,7 @@ func TestAllReplicasAreAwaitedUntilTheirJobsEnd(t *testing.T) {
 		"killed":  (*world.Replica).Kill,
 	} {
 		t.Run(name, func(t *testing.T) {
-			runWithOperator(t, world.Options{Environ: []string{"FORWARD_WORK_MAX=1h", "FORWARD_SILENCE=30m"}}, func(w allReplicas) {
+			story.RunWithOperator(t, world.Options{Environ: []string{"FORWARD_WORK_MAX=1h", "FORWARD_SILENCE=30m"}}, func(w story.AllReplicas) {
 				w.Handle(world.AcceptFirst)
 				first := w.Start("first")
 				w.Publish("a")
@@ -73,12 +74,12 @@ func TestAllReplicasAreAwaitedUntilTheirJobsEnd(t *testing.T) {
 				second := w.Start("second")
 				event(first)
 
-				w.pauseFails(replicas.PauseOptions{Wait: true, Timeout: 15 * time.Minute},
+				w.PauseFails(replicas.PauseOptions{Wait: true, Timeout: 15 * time.Minute},
 					"the pause is stored", "on first: 1 job(s) running")
 				w.Job("a", 1).Via(second).WantReport("done", http.StatusNoContent)
-				w.pause(replicas.PauseOptions{Wait: true, Timeout: 2 * time.Minute})
+				w.Pause(replicas.PauseOptions{Wait: true, Timeout: 2 * time.Minute})
 
-				w.resume()
+				w.Resume()
 				w.Want("requests", len(w.Requests()), 1)
 				w.WantSettled()
 			})
@@ -90,9 +91,9 @@ func TestAllReplicasAreAwaitedUntilTheirJobsEnd(t *testing.T) {
 func TestAllReplicasIncludeOneThatStartsDuringTheWait(t *testing.T) {
 	for lead := time.Duration(0); lead < 1500*time.Millisecond; lead += 70 * time.Millisecond {
 		t.Run(lead.String(), func(t *testing.T) {
-			runWithOperator(t, world.Options{}, func(w allReplicas) {
+			story.RunWithOperator(t, world.Options{}, func(w story.AllReplicas) {
 				w.Publish(world.IDs("order", 5)...)
-				w.startVia("late", func(_ context.Context, trip func()) error {
+				w.StartVia("late", func(_ context.Context, trip func()) error {
 					time.Sleep(100 * time.Millisecond)
 					trip()
 					time.Sleep(100 * time.Millisecond)
@@ -100,7 +101,7 @@ func TestAllReplicasIncludeOneThatStartsDuringTheWait(t *testing.T) {
 				})
 				time.Sleep(lead)
 
-				w.pauseTakes(0)
+				w.PauseTakes(0)
 				before := len(w.Requests())
 				time.Sleep(20 * time.Second)
 				w.Want(fmt.Sprint("requests after a lead of ", lead), len(w.Requests()), before)
@@ -112,19 +113,19 @@ func TestAllReplicasIncludeOneThatStartsDuringTheWait(t *testing.T) {
 func TestAllReplicasIncludeOneThatWasCutOffFromTheStore(t *testing.T) {
 	for outage := 20 * time.Second; outage < 22*time.Second; outage += 250 * time.Millisecond {
 		t.Run(outage.String(), func(t *testing.T) {
-			runWithOperator(t, world.Options{}, func(w allReplicas) {
+			story.RunWithOperator(t, world.Options{}, func(w story.AllReplicas) {
 				w.Start("first")
 				time.Sleep(time.Second)
 				w.SetStore(world.StoreDown, "first")
 				w.Publish("a")
-				w.pause(replicas.PauseOptions{})
+				w.Pause(replicas.PauseOptions{})
 
 				time.Sleep(outage)
 				w.SetStoreDown(false) // the claim may now succeed before the next regular reading
 				time.Sleep(10 * time.Second)
 				w.WantRequests()
 
-				w.resume()
+				w.Resume()
 				w.WantRequests("a #1 200")
 			})
 		})
@@ -135,27 +136,27 @@ func TestAllReplicasWaitFailsWithoutProof(t *testing.T) {
 	const cutOff = "cut-off"
 	wait := replicas.PauseOptions{Wait: true, Timeout: 5 * time.Minute}
 
-	for want, prepare := range map[string]func(allReplicas, *replicas.PauseOptions){
-		"another pause or resume has replaced it": func(w allReplicas, _ *replicas.PauseOptions) {
-			time.AfterFunc(5*time.Second, w.resume)
+	for want, prepare := range map[string]func(story.AllReplicas, *replicas.PauseOptions){
+		"another pause or resume has replaced it": func(w story.AllReplicas, _ *replicas.PauseOptions) {
+			time.AfterFunc(5*time.Second, w.Resume)
 		},
-		"the store lost data": func(w allReplicas, _ *replicas.PauseOptions) {
-			time.AfterFunc(5*time.Second, func() { w.loseMemos("members") })
+		"the store lost data": func(w story.AllReplicas, _ *replicas.PauseOptions) {
+			time.AfterFunc(5*time.Second, func() { w.LoseMemos("members") })
 		},
-		"--for ran out":       func(_ allReplicas, o *replicas.PauseOptions) { o.For = 5 * time.Second },
-		"cannot be ruled out": func(w allReplicas, _ *replicas.PauseOptions) { w.SetDown(world.BrokerAddress, true) },
-		"nothing was changed": func(w allReplicas, _ *replicas.PauseOptions) { w.SetStoreDown(true) },
-		"1 other consumer(s) do not obey": func(w allReplicas, _ *replicas.PauseOptions) {
+		"--for ran out":       func(_ story.AllReplicas, o *replicas.PauseOptions) { o.For = 5 * time.Second },
+		"cannot be ruled out": func(w story.AllReplicas, _ *replicas.PauseOptions) { w.SetDown(world.BrokerAddress, true) },
+		"nothing was changed": func(w story.AllReplicas, _ *replicas.PauseOptions) { w.SetStoreDown(true) },
+		"1 other consumer(s) do not obey": func(w story.AllReplicas, _ *replicas.PauseOptions) {
 			w.Start("stranger", "DEDUP_PREFIX=other")
 		},
-		"works without the store": func(w allReplicas, _ *replicas.PauseOptions) {
+		"works without the store": func(w story.AllReplicas, _ *replicas.PauseOptions) {
 			w.Start(cutOff, "DEDUP_ON_STORE_DOWN=forward")
 			time.Sleep(time.Second)
 			w.SetStore(world.StoreDown, cutOff)
 		},
 	} {
 		t.Run(want, func(t *testing.T) {
-			runWithOperator(t, world.Options{}, func(w allReplicas) {
+			story.RunWithOperator(t, world.Options{}, func(w story.AllReplicas) {
 				w.Script("a", world.Reply{Delay: 30 * time.Second})
 				w.Publish("a")
 				w.Start("first")
@@ -163,7 +164,7 @@ func TestAllReplicasWaitFailsWithoutProof(t *testing.T) {
 
 				options := wait
 				prepare(w, &options)
-				w.pauseFails(options, want)
+				w.PauseFails(options, want)
 			})
 		})
 	}
@@ -171,7 +172,7 @@ func TestAllReplicasWaitFailsWithoutProof(t *testing.T) {
 
 func TestAllReplicasWaitNamesTheRisksAlsoIfItFails(t *testing.T) {
 	arguments := amqp.Table{"x-message-ttl": int64(4000), "x-expires": int64(7_200_000)}
-	runWithOperator(t, world.Options{Arguments: arguments}, func(w allReplicas) {
+	story.RunWithOperator(t, world.Options{Arguments: arguments}, func(w story.AllReplicas) {
 		w.Script("a", world.Reply{Delay: 30 * time.Second})
 		w.Start("first")
 		w.Publish("a")
@@ -184,31 +185,31 @@ func TestAllReplicasWaitNamesTheRisksAlsoIfItFails(t *testing.T) {
 			Timeout:  5 * time.Second,
 			Progress: func(line remedy.Text) { printed = append(printed, line.String()) },
 		}
-		w.pauseFails(options, "the pause is stored", "--timeout")
+		w.PauseFails(options, "the pause is stored", "--timeout")
 		w.WantText("the output", strings.Join(printed, "\n"), "x-message-ttl", "Do not scale to zero")
 	})
 }
 
 // The new primary lacks only the latest write, which no replica has read.
 func TestAllReplicasWaitNoticesAPauseLostInAFailover(t *testing.T) {
-	runWithOperator(t, world.Options{}, func(w allReplicas) {
+	story.RunWithOperator(t, world.Options{}, func(w story.AllReplicas) {
 		w.Start("first")
 		time.Sleep(5 * time.Second)
-		replicated, err := w.Memos().Read(w.t.Context(), "pause")
-		must.Succeed(w.t, err)
+		replicated, err := w.Memos().Read(w.T.Context(), "pause")
+		must.Succeed(w.T, err)
 
 		w.SetStore(world.StoreDown, "first")
 		time.AfterFunc(500*time.Millisecond, func() {
-			w.Want("the rollback", w.Memos().Put(w.t.Context(), "pause", replicated[0], time.Hour), nil)
+			w.Want("the rollback", w.Memos().Put(w.T.Context(), "pause", replicated[0], time.Hour), nil)
 			w.SetStore(world.StoreUp, "first")
 		})
 		wait := replicas.PauseOptions{Wait: true, Timeout: 5 * time.Minute}
-		w.pauseFails(wait, "the store lost data", "Repeat the command")
+		w.PauseFails(wait, "the store lost data", "Repeat the command")
 
 		w.Publish("unpaused")
 		time.Sleep(time.Minute)
 
-		w.pause(wait)
+		w.Pause(wait)
 		w.Publish("paused")
 		time.Sleep(time.Minute)
 		w.WantRequests("unpaused #1 200")

@@ -10,25 +10,24 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
-const retryLine = "an attempt failed and will be retried"
-
 func TestOfFailedAttemptsInARowTheFirstIsLogged(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
-		w.Script("a", repliesWith(500, 500, 200)...)
+		w.Script("a", story.RepliesWith(500, 500, 200)...)
 		w.Start("first")
 		w.Publish("a")
 		time.Sleep(time.Minute)
 		w.WantLogged(1, "", "id=a")
-		w.WantLogged(1, retryLine, "level=INFO", "outcome=fail", "status=500", "attempt=1")
+		w.WantLogged(1, story.RetryLine, "level=INFO", "outcome=fail", "status=500", "attempt=1")
 	})
 }
 
 func TestTheNextAttemptIsReportedWithTheBrakeInMind(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
-		later := deferredBy(3600)
+		later := story.DeferredBy(3600)
 		later.Delay = 3 * time.Second
 		w.Script("dead", world.Reply{Delay: time.Second, Status: 400})
 		w.Script("due", world.Reply{Delay: 2 * time.Second, Status: 500})
@@ -40,7 +39,7 @@ func TestTheNextAttemptIsReportedWithTheBrakeInMind(t *testing.T) {
 		for _, f := range r.Queues[0].RecentFailures() {
 			next[f.ID] = f.Next
 		}
-		brakeEnds, line := r.Status().Queues[0].Brake.Next, w.Logged(retryLine, "id=due")[0]
+		brakeEnds, line := r.Status().Queues[0].Brake.Next, w.Logged(story.RetryLine, "id=due")[0]
 		w.Want("next attempts", []*time.Time{next["dead"], next["due"]}, []*time.Time{nil, &brakeEnds})
 		w.WantDuration("the attempt after Retry-After", time.Until(*next["later"]), "59m..72m")
 		w.WantDuration("again_in", brakeEnds.Sub(line.At), line.Fields["again_in"].(string))
@@ -107,7 +106,7 @@ func TestBodiesThatGiveNoRequestBrakeAndNameTheSetting(t *testing.T) {
 
 func TestThreeAnswers409InARowGiveAHintUntilASuccess(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
-		w.Script("a", repliesWith(409, 409, 503, 409, 409, 409, 200)...)
+		w.Script("a", story.RepliesWith(409, 409, 503, 409, 409, 409, 200)...)
 		r := w.Start("first", "RETRY_BACKOFF=1s", "FORWARD_BRAKE_AFTER=0")
 		w.Publish("a")
 		for n := 1; n <= 7; n++ {
@@ -125,7 +124,7 @@ func TestThreeAnswers409InARowGiveAHintUntilASuccess(t *testing.T) {
 
 func TestTheStatusCountsWhatBecameOfMessages(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
-		w.Script("a", repliesWith(502, 500, 500, 503, 503, 503, 200)...)
+		w.Script("a", story.RepliesWith(502, 500, 500, 503, 503, 503, 200)...)
 		w.Script("b", world.Reply{Status: 400})
 		r := w.Start("first", "RETRY_BACKOFF=1s", "FORWARD_BRAKE_AFTER=0")
 		w.Publish("a", "b", "c", "c")

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -19,7 +20,7 @@ func TestARetryAfterIsKept(t *testing.T) {
 			world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
 				ids := world.IDs("order", count)
 				for _, id := range ids {
-					w.Script(id, retryAfter(http.StatusTooManyRequests, fmt.Sprint(seconds)), world.Reply{})
+					w.Script(id, story.RetryAfter(http.StatusTooManyRequests, fmt.Sprint(seconds)), world.Reply{})
 				}
 				requested := time.Duration(seconds) * time.Second
 
@@ -46,13 +47,13 @@ func TestOnlyARequestedWaitIsNoProblem(t *testing.T) {
 		reply     world.Reply
 		isProblem bool
 	}{
-		"429 with Retry-After": {retryAfter(http.StatusTooManyRequests, "200"), false},
+		"429 with Retry-After": {story.RetryAfter(http.StatusTooManyRequests, "200"), false},
 		"429 alone":            {world.Reply{Status: http.StatusTooManyRequests}, true},
-		"503 with Retry-After": {retryAfter(http.StatusServiceUnavailable, "200"), true},
+		"503 with Retry-After": {story.RetryAfter(http.StatusServiceUnavailable, "200"), true},
 		"500":                  {world.Reply{Status: http.StatusInternalServerError}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			runUnbraked(t, nil, func(w *world.World, r *world.Replica) {
+			story.RunUnbraked(t, nil, func(w *world.World, r *world.Replica) {
 				w.Script("a", c.reply)
 				w.Publish("a")
 

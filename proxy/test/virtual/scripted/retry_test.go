@@ -10,81 +10,44 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
-// course is what happens to the one message "a" on one replica.
-type course struct {
-	settings      []string
-	posts, lookup []world.Reply // the scripts
-	requests      []string
-	reason        string     // of its dead letter, if it becomes one
-	headers       amqp.Table // of that dead letter, without x-rabbitonce-
-}
-
-func runCourses(t *testing.T, environ []string, courses map[string]course) {
-	t.Helper()
-	for name, c := range courses {
-		world.RunCase(t, name, world.Options{Environ: environ}, func(t *testing.T, w *world.World) {
-			w.Script("a", c.posts...)
-			w.ScriptLookup("a", c.lookup...)
-			w.Start("first", c.settings...)
-			w.Publish("a")
-			time.Sleep(5 * time.Minute)
-			w.WantRequests(c.requests...)
-			w.WantSettled()
-			if c.reason == "" {
-				w.WantDeadLetters()
-				w.WantRecord("a", dedup.StateDone)
-				return
-			}
-			w.WantDeadLetters("a " + c.reason)
-			for _, m := range w.Broker.Messages(world.DeadLetterQueue) {
-				w.Want("body", m.Body, world.Message("a").Body)
-				wantAddedHeaders(w, m, c.headers)
-			}
-		})
-	}
-}
-
-func retryAfter(status int, value string) world.Reply {
-	return world.Reply{Status: status, Header: http.Header{"Retry-After": {value}}}
-}
-
 // A request's deadline is FORWARD_TIMEOUT and a second after its claim.
 func TestRetries(t *testing.T) {
-	runCourses(t, nil, map[string]course{
+	story.RunCourses(t, nil, map[string]story.Course{
 		"failures follow the backoff": {
-			posts:    []world.Reply{{Status: 500}, {Status: 500}, {}},
-			requests: []string{"a #1 500 @0s", "a #2 500 +800ms..1s", "a #3 200 +4s..5s"},
+			Posts:    []world.Reply{{Status: 500}, {Status: 500}, {}},
+			Requests: []string{"a #1 500 @0s", "a #2 500 +800ms..1s", "a #3 200 +4s..5s"},
 		},
 		"deferrals use no attempt and follow Retry-After": {
-			settings: []string{"RETRY_MAX_ATTEMPTS=1"},
-			posts:    []world.Reply{retryAfter(503, "2"), retryAfter(503, "3"), {}},
-			requests: []string{"a #1 503", "a #2 503 +2s..2.4s", "a #3 200 +3s..3.6s"},
+			Settings: []string{"RETRY_MAX_ATTEMPTS=1"},
+			Posts:    []world.Reply{story.RetryAfter(503, "2"), story.RetryAfter(503, "3"), {}},
+			Requests: []string{"a #1 503", "a #2 503 +2s..2.4s", "a #3 200 +3s..3.6s"},
 		},
 		"Retry-After may be a date": {
-			posts:    []world.Reply{retryAfter(429, "Sat, 01 Jan 2000 00:00:04 GMT"), {}},
-			requests: []string{"a #1 429", "a #2 200 @4s..4.8s"},
+			Posts:    []world.Reply{story.RetryAfter(429, "Sat, 01 Jan 2000 00:00:04 GMT"), {}},
+			Requests: []string{"a #1 429", "a #2 200 @4s..4.8s"},
 		},
 		"attempts are exhausted": {
-			settings: []string{"RETRY_MAX_ATTEMPTS=3"},
-			posts:    []world.Reply{{Status: 500, Body: "out of order"}},
-			requests: []string{"a #1 500", "a #2 500", "a #3 500"},
-			reason:   "attempts-exhausted", headers: amqp.Table{"response": "out of order", "attempts": int64(3)},
+			Settings: []string{"RETRY_MAX_ATTEMPTS=3"},
+			Posts:    []world.Reply{{Status: 500, Body: "out of order"}},
+			Requests: []string{"a #1 500", "a #2 500", "a #3 500"},
+			Reason:   "attempts-exhausted", Headers: amqp.Table{"response": "out of order", "attempts": int64(3)},
 		},
 		"a timeout is repeated after its deadline, FORWARD_UNKNOWN_MAX times": {
-			settings: []string{"FORWARD_UNKNOWN_MAX=1"},
-			posts:    []world.Reply{{Hang: true}},
-			requests: []string{"a #1 unanswered", "a #2 flagged unanswered +61s..62s"},
-			reason:   "unknown-outcome",
+			Settings: []string{"FORWARD_UNKNOWN_MAX=1"},
+			Posts:    []world.Reply{{Hang: true}},
+			Requests: []string{"a #1 unanswered", "a #2 flagged unanswered +61s..62s"},
+			Reason:   "unknown-outcome",
 		},
 	})
 }
 
 func TestAnAbsurdRetryAfterIsLimited(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		w.Script("a", retryAfter(503, "99999999999"))
+		w.Script("a", story.RetryAfter(503, "99999999999"))
 		w.Start("first")
 		w.Publish("a")
 		time.Sleep(time.Minute)
@@ -107,7 +70,7 @@ func TestAttemptsSurviveARestart(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.WantRequests("a #1 500", "a #2 500 +4s..5.3s")
 		w.WantDeadLetters("a attempts-exhausted")
-		wantAddedHeaders(w, w.Broker.Messages(world.DeadLetterQueue)[0], amqp.Table{"attempts": int64(2), "status": int64(500)})
+		story.WantAddedHeaders(w, w.Broker.Messages(world.DeadLetterQueue)[0], amqp.Table{"attempts": int64(2), "status": int64(500)})
 		w.WantSettled()
 	})
 }

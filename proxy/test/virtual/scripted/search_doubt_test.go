@@ -10,6 +10,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/body/jq"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -35,10 +36,10 @@ func TestOnlyTheTimeAtTheServiceMakesARequestSlow(t *testing.T) {
 	runSearch(t, "a program that runs out of time", func(w *world.World, _ *searchApp) {
 		w.StartAdjusted("first", func(cfg *config.Config) {
 			program, _ := cfg.Queues[0].Forward.Template.(*jq.Program)
-			cfg.Queues[0].Forward.Template = slowProgram{program}
+			cfg.Queues[0].Forward.Template = story.SlowProgram{Program: program}
 		}, "FORWARD_BODY=jq:[$id, $mark]", "RETRY_MAX_ATTEMPTS=1")
 
-		w.PublishTo(world.Queue, jqMessage("a", "1"))
+		w.PublishTo(world.Queue, story.MessageWithBody("a", "1"))
 		time.Sleep(time.Minute)
 
 		w.WantRequests()

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -64,22 +66,9 @@ func (a *searchApp) startRefusing(style errorStyle, settings ...string) *world.R
 	return first
 }
 
-// deadLetterNames returns the names of the dead letters, in their order.
-func deadLetterNames(w *world.World, environ ...string) (names []string) {
-	list := w.StartCommand(world.Call{Args: []string{"dead-letters", "list", world.Queue, "--json"}, Environ: environ}).Wait()
-
-	for line := range strings.Lines(list.Stdout) {
-		if _, rest, found := strings.Cut(line, `"name": "`); found {
-			name, _, _ := strings.Cut(rest, `"`)
-			names = append(names, name)
-		}
-	}
-	return names
-}
-
 // correct edits the last dead letter.
 func correct(w *world.World, environ []string, options ...string) world.Result {
-	names := deadLetterNames(w, environ...)
+	names := story.DeadLetterNames(w, environ...)
 	if len(names) == 0 {
 		return world.Result{Stderr: "there is no dead letter"}
 	}
@@ -116,7 +105,7 @@ func TestAnInvalidOrderIsRejectedWithItsCauseAndCanBeCorrected(t *testing.T) {
 			w.Want("requests", len(w.Requests("bad")), 2)
 			w.WantDuration("the resend", w.AwaitRequest("bad", 2).At.Sub(w.Requests("bad")[0].At), "61s..70s")
 			w.WantFinished(slices.Repeat([]string{"bad rejected"}, c.copies)...)
-			for _, name := range deadLetterNames(w) {
+			for _, name := range story.DeadLetterNames(w) {
 				shown := w.Command("dead-letters", "show", world.Queue, name).Stdout
 				w.WantText("the dead letter", shown, invalidCause, "no search has found its work")
 			}
@@ -169,7 +158,7 @@ func TestTheBrakeQuotesAnErrorThatComesWith200(t *testing.T) {
 		w.Publish(world.IDs("bad", 5)...)
 		time.Sleep(10 * time.Second)
 
-		w.WantText("the page", statusPageOf(r), "answers 200 without confirming the work", "response: "+invalidCause)
+		w.WantText("the page", story.StatusPageOf(r), "answers 200 without confirming the work", "response: "+invalidCause)
 	})
 }
 
@@ -279,7 +268,7 @@ func TestACorrectionAfterAnUnknownOutcome(t *testing.T) {
 
 		app.wantItems("bad", 1)
 		w.WantFinished("bad unknown-outcome")
-		name := deadLetterNames(w)[0]
+		name := story.DeadLetterNames(w)[0]
 		shown := w.Command("dead-letters", "show", world.Queue, name).Stdout
 		w.WantText("the dead letter", shown, "found the original's work", correctedOrder, "Refused")
 
@@ -328,7 +317,7 @@ func TestACorrectionAfterAnUnknownOutcome(t *testing.T) {
 		time.Sleep(30 * time.Second)
 
 		w.WantFinished("bad unknown-outcome")
-		for _, name := range deadLetterNames(w) {
+		for _, name := range story.DeadLetterNames(w) {
 			w.WantText("the dead letter", w.Command("dead-letters", "show", world.Queue, name).Stdout, "original's work")
 		}
 	})
@@ -406,7 +395,7 @@ func TestACorrectionAfterAnUnknownOutcome(t *testing.T) {
 		w.Script("a/1", world.Reply{Drop: true}, world.Reply{Status: http.StatusBadRequest})
 		w.Publish("a/1")
 		time.Sleep(15 * time.Second)
-		w.Command("dead-letters", "retry", world.Queue, deadLetterNames(w)[0])
+		w.Command("dead-letters", "retry", world.Queue, story.DeadLetterNames(w)[0])
 		time.Sleep(15 * time.Second)
 
 		w.WantFinished("a/1 rejected")
@@ -434,7 +423,7 @@ func TestAnInvalidFirstOrderDoesNotStopAnOrderedQueue(t *testing.T) {
 			w.WantLogged(0, untrustedSearch)
 			w.WantFinished(slices.Repeat([]string{"bad unknown-outcome"}, c.copies)...)
 
-			for _, name := range deadLetterNames(w) {
+			for _, name := range story.DeadLetterNames(w) {
 				w.WantText("the dead letter", w.Command("dead-letters", "show", world.Queue, name).Stdout, invalidCause)
 				w.Command("dead-letters", "retry", world.Queue, name)
 			}
@@ -442,4 +431,45 @@ func TestAnInvalidFirstOrderDoesNotStopAnOrderedQueue(t *testing.T) {
 			wantCorrected(w)
 		})
 	}
+}
+
+func TestTheBrakeBeginsWithInvalidMessagesIfTheirAnswerIsARejection(t *testing.T) {
+	for name, style := range map[string]errorStyle{"JSON-RPC": jsonRPC, "GraphQL": graphQL, "SOAP": soap} {
+		runSearch(t, name, func(w *world.World, app *searchApp) {
+			r := app.startRefusing(style)
+			story.PublishThenWait(w, time.Minute, world.IDs("bad", 80)...)
+
+			w.WantText("the status", r.Admin("GET /queues").Body, `"hint": "the messages are probably invalid`)
+			w.WantText("the release", r.Command("resume", world.Queue, "--release-brake").Stderr, "the brake is released")
+			w.WantText("a second release", r.Command("resume", world.Queue, "--release-brake").Stderr, "the brake was not holding")
+		})
+	}
+}
+
+func TestCheckNamesTheLikelyCauseBeforeAnInvalidSample(t *testing.T) {
+	for status, cause := range map[int]string{
+		http.StatusNotFound:             "check the path of FORWARD_URL",
+		http.StatusInternalServerError:  "read in the service's log",
+		http.StatusUnsupportedMediaType: "does not accept this content type",
+		http.StatusForbidden:            "requires credentials",
+	} {
+		world.RunCase(t, http.StatusText(status), world.Options{}, func(t *testing.T, w *world.World) {
+			w.Handle(world.Always(world.Reply{Status: status}))
+
+			report := w.Command("check", "--dry-request", "{}").Stdout
+
+			before, after, _ := strings.Cut(report, cause)
+			must.Omit(t, before, "sample")
+			must.Contain(t, after, "sample")
+		})
+	}
+
+	runSearch(t, "a crash, with a search", func(w *world.World, _ *searchApp) {
+		w.Handle(world.Always(world.Reply{Status: http.StatusInternalServerError}))
+
+		report := w.StartCommand(world.Call{Args: []string{"check", "--dry-request", "{}"}, Environ: atDefaultTimes}).Wait().Stdout
+
+		_, after, _ := strings.Cut(report, "read in the service's log")
+		w.WantText("what follows the cause in "+report, after, "set FORWARD_STATUS_REJECT=400,422,500")
+	})
 }

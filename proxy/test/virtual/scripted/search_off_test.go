@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -14,7 +15,7 @@ const searchOff = "FORWARD_ON_UNKNOWN=deadletter"
 
 // retryOnlyDeadLetter retries the dead letter, and leaves time for its outcome.
 func retryOnlyDeadLetter(w *world.World) {
-	names := deadLetterNames(w)
+	names := story.DeadLetterNames(w)
 	w.Want("dead letters", len(names), 1)
 
 	for _, name := range names {
@@ -58,7 +59,7 @@ func TestARetryAfterTheSearchIsTurnedOff(t *testing.T) {
 		app.wantItems("late", 1)
 		w.WantFinished("late unknown-outcome")
 
-		for _, name := range deadLetterNames(w) {
+		for _, name := range story.DeadLetterNames(w) {
 			w.WantText("the dead letter", w.Command("dead-letters", "show", world.Queue, name).Stdout, "the search is off")
 			w.Want("exit code of done", w.Command("dead-letters", "done", world.Queue, name, "--yes").Code, 0)
 		}
@@ -81,7 +82,7 @@ func TestARetryAfterTheSearchIsTurnedOff(t *testing.T) {
 			return app.post(request)
 		})
 
-		app.retryAndTurnSearchOff(r, observeMode)
+		app.retryAndTurnSearchOff(r, story.ObserveMode)
 		app.wantExact("late")
 	})
 

@@ -93,7 +93,7 @@ func (a *searchApp) wantSpaced(since time.Time, interval time.Duration) {
 // longestWait publishes good messages with a gap between them, and returns the longest time until one was sent.
 func (a *searchApp) longestWait(messages int, gap time.Duration) (longest time.Duration) {
 	published := map[string]time.Time{}
-	for _, id := range idsLike("timed", messages) {
+	for _, id := range world.IDs("timed", messages) {
 		published[id] = time.Now()
 		a.w.Publish(id)
 		time.Sleep(gap)
@@ -103,13 +103,6 @@ func (a *searchApp) longestWait(messages int, gap time.Duration) (longest time.D
 		longest = max(longest, a.w.AwaitRequest(id, 1).At.Sub(at))
 	}
 	return longest
-}
-
-func idsLike(prefix string, count int) (ids []string) {
-	for i := range count {
-		ids = append(ids, fmt.Sprint(prefix, "-", i))
-	}
-	return ids
 }
 
 func TestASearchSettlesItsMessageUnderARateLimit(t *testing.T) {
@@ -126,13 +119,13 @@ func TestASearchSettlesItsMessageUnderARateLimit(t *testing.T) {
 	} {
 		runSearch(t, name, func(w *world.World, app *searchApp) {
 			app.limit(twoASecond())
-			for _, replica := range idsLike("replica", c.replicas) {
+			for _, replica := range world.IDs("replica", c.replicas) {
 				w.Start(replica, "FORWARD_RATE="+c.rate)
 			}
 			w.Publish("witness")
 			time.Sleep(15 * time.Second)
 
-			ids := slices.Concat([]string{"undone", "done"}, idsLike("backlog", c.backlog))
+			ids := slices.Concat([]string{"undone", "done"}, world.IDs("backlog", c.backlog))
 			w.Publish(ids...)
 			time.Sleep(3 * time.Minute)
 
@@ -174,12 +167,12 @@ func TestASearchSettlesItsMessageUnderARateLimit(t *testing.T) {
 	runSearch(t, "under the brake", func(w *world.World, app *searchApp) {
 		app.limit(twoASecond())
 		app.startWithWitness("FORWARD_RATE=1", "FORWARD_BRAKE_AFTER=3")
-		w.Publish(idsLike("undone", 3)...)
+		w.Publish(world.IDs("undone", 3)...)
 		time.Sleep(5 * time.Second)
 		w.Want("the brake is on", len(w.Logged("too many messages failed in a row")) > 0, true)
 
 		time.Sleep(3 * time.Minute)
-		app.wantExact(idsLike("undone", 3)...)
+		app.wantExact(world.IDs("undone", 3)...)
 		app.wantNeverSuspected()
 	})
 }
@@ -203,7 +196,7 @@ func TestASlowRateSpacesASearchAndRaisesNoSuspicion(t *testing.T) {
 			app.startWithWitness(c.setting, fmt.Sprint("FORWARD_RATE=", 1/c.interval.Seconds()))
 			began := time.Now()
 
-			ids := slices.Concat(idsLike("undone", 3), idsLike("done", 1), idsLike("backlog", 10))
+			ids := slices.Concat(world.IDs("undone", 3), world.IDs("done", 1), world.IDs("backlog", 10))
 			w.Publish(ids...)
 			time.Sleep(time.Minute + 50*c.interval)
 
@@ -243,7 +236,7 @@ func TestSearchesUnderARateKeepGoodMessagesWaitingBriefly(t *testing.T) {
 		runSearch(t, name, func(w *world.World, app *searchApp) {
 			app.startWithWitness("FORWARD_RATE=0.5", fmt.Sprint("FORWARD_CONCURRENCY=", c.workers))
 			app.set(c.faults)
-			for _, id := range idsLike("undone", c.inDoubt) {
+			for _, id := range world.IDs("undone", c.inDoubt) {
 				w.Publish(id)
 				w.AwaitRequest(id, 1)
 			}
@@ -259,7 +252,7 @@ func TestTheTestsOfASearchGiveWayToABacklogButStillFindAFault(t *testing.T) {
 	runSearch(t, "one request a second", func(w *world.World, app *searchApp) {
 		r := app.startWithWitness("FORWARD_RATE=1")
 		before := len(w.Gets())
-		w.Publish(idsLike("backlog", 450)...)
+		w.Publish(world.IDs("backlog", 450)...)
 		time.Sleep(150 * time.Second)
 		w.Want("at most one request in 50", len(w.Gets())-before <= 3, true)
 

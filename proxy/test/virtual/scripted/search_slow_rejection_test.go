@@ -9,6 +9,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -32,7 +33,7 @@ func TestASlowRejectionIsFinal(t *testing.T) {
 	}
 
 	declined("a retry is sent", func(w *world.World) {
-		w.Command("dead-letters", "retry", world.Queue, deadLetterNames(w)[0])
+		w.Command("dead-letters", "retry", world.Queue, story.DeadLetterNames(w)[0])
 	})
 
 	declined("an edit is sent, and needs no confirmation", func(w *world.World) {

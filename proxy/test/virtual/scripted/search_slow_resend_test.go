@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/status"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -55,7 +56,7 @@ func publishDuringLock(w *world.World) []string {
 // resentWarnings returns the notices of repeats that turn a page from green.
 func resentWarnings(replicas ...*world.Replica) (warnings []status.Notice) {
 	for _, r := range replicas {
-		if notice := shownNotice(r, "resent"); notice.Severity >= status.SeverityWarning {
+		if notice := story.ShownNotice(r, "resent"); notice.Severity >= status.SeverityWarning {
 			warnings = append(warnings, notice)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"rabbitonce/dedup/id"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/broker/republish"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -152,7 +153,7 @@ func TestTheRedeliveryOfAStoredSlowRejectionBecomesItsDeadLetter(t *testing.T) {
 			time.Sleep(time.Minute)
 			w.WantFinished("late rejected")
 
-			for _, deadLetter := range deadLetterNames(w) {
+			for _, deadLetter := range story.DeadLetterNames(w) {
 				shown := w.Command("dead-letters", "show", world.Queue, deadLetter).Stdout
 				w.WantText("the dead letter", shown, "the search lists it")
 
@@ -187,7 +188,7 @@ func TestTheOriginalDoesNotPassForASlowlyRejectedCorrection(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		w.WantFinished("late rejected")
 
-		shown := w.Command("dead-letters", "show", world.Queue, deadLetterNames(w)[0]).Stdout
+		shown := w.Command("dead-letters", "show", world.Queue, story.DeadLetterNames(w)[0]).Stdout
 		w.WantText("the dead letter", shown, "the correction was not saved")
 	})
 }

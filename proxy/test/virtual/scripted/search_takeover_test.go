@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -35,14 +36,14 @@ func TestTheLateCommitOfAKilledReplicaIsNotRepeated(t *testing.T) {
 
 				if c.commitAfter > time.Minute {
 					time.Sleep(2 * time.Minute)
-					page := statusPageOf(successor)
+					page := story.StatusPageOf(successor)
 					w.Want("the page says why the queue stands", strings.Contains(page, awaited), ordering == "ORDERING=queue")
 					w.Want("the page is green", strings.Contains(page, `"top"><span class="mark ok`), ordering == "ORDERING=none")
 				}
 				time.Sleep(time.Until(began.Add(c.endsWithin)))
 
 				w.Want("requests", len(w.Requests("late")), c.requests)
-				w.Want("the notice stays", strings.Contains(statusPageOf(successor), awaited), false)
+				w.Want("the notice stays", strings.Contains(story.StatusPageOf(successor), awaited), false)
 				app.wantExact("late", "good")
 			})
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/deadletters/redrive"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -62,7 +63,7 @@ func TestAFaultySearchIsShownAndHoldsOnlyMessagesInDoubt(t *testing.T) {
 			if strings.HasPrefix(c.shown, "does not find") {
 				time.Sleep(time.Hour)
 				r.WantMetric("rabbitonce_search_up", 0)
-				w.WantText("the page", statusPageOf(r), "search cannot be tested now", c.shown)
+				w.WantText("the page", story.StatusPageOf(r), "search cannot be tested now", c.shown)
 			} else {
 				w.Publish("tested")
 				time.Sleep(75 * time.Second)
@@ -434,4 +435,26 @@ func TestOnlyAnUnknownOutcomeUsesUpTheResendWithoutAWitness(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		app.wantExact("a") // the pages have not used up its attempts
 	})
+}
+
+func TestABodyMustHaveTheMarkOnlyIfTheSearchDependsOnIt(t *testing.T) {
+	const notInHeader = "FORWARD_HEADERS=X-Ref: {id}"
+
+	for name, c := range map[string]struct {
+		settings    []string
+		deadLetters []string
+	}{
+		"only in the body": {[]string{notInHeader}, []string{"without rejected"}},
+		"in a header":      {},
+		"in the URL":       {settings: []string{notInHeader, "FORWARD_URL=http://" + world.ServiceAddress + "/?ref={mark}"}},
+		"a search by ID":   {settings: searchingByID},
+	} {
+		runSearch(t, name, func(w *world.World, _ *searchApp) {
+			w.Start("first", append([]string{"FORWARD_BODY=jq:[if . then $mark else $mark[:20] end]"}, c.settings...)...)
+			story.Deliver(w, story.MessageWithBody("with", "true"), story.MessageWithBody("without", "false"))
+
+			w.Want("requests", len(w.Requests()), 2-len(c.deadLetters))
+			w.WantDeadLetters(c.deadLetters...)
+		})
+	}
 }

@@ -14,6 +14,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -30,7 +31,7 @@ func allThatIsShown(w *world.World, r *world.Replica) string {
 		w.Logs(),
 		r.Status(),
 		r.Admin("GET /queues/orders/messages").Body,
-		firstDeadLetterHeaders(w),
+		story.FirstDeadLetterHeaders(w),
 		r.Command("check", "--dry-request", "{}").Stdout,
 		r.Command("config", "--set").Stdout,
 	)
@@ -41,7 +42,7 @@ func TestTheSecretsOfAWebhookAreShownNowhere(t *testing.T) {
 	echo := func(r world.Request) world.Reply {
 		return world.Reply{Status: http.StatusUnprocessableEntity, Body: "refused " + r.Path + " of " + r.Header.Get("X-Token")}
 	}
-	redirect := func(r world.Request) world.Reply { return seeOther(r.Path + "/") }
+	redirect := func(r world.Request) world.Reply { return story.SeeOther(r.Path + "/") }
 	entry := world.Reply{Body: `[{"key":"a","outcome":"reject","error":"bad s3cret-token"}]`}
 
 	for name, c := range map[string]struct {
@@ -62,7 +63,7 @@ func TestTheSecretsOfAWebhookAreShownNowhere(t *testing.T) {
 			w.Publish("a")
 			time.Sleep(2 * time.Minute)
 
-			must.Contain(t, firstDeadLetterHeaders(w), c.want)
+			must.Contain(t, story.FirstDeadLetterHeaders(w), c.want)
 			must.Omit(t, allThatIsShown(w, r), "s3cret")
 
 			outage := world.Always(world.Reply{Status: http.StatusBadGateway})
@@ -128,7 +129,7 @@ func TestTheSecretsOfTheLoginAndTheSearchAreShownNowhere(t *testing.T) {
 
 			w.PublishTo(world.Queue, amqp.Publishing{MessageId: "a", Body: []byte("{}")})
 			w.Await("the dead letter", func() bool { return len(w.Broker.Messages(world.DeadLetterQueue)) > 0 })
-			must.Contain(t, firstDeadLetterHeaders(w), c.want)
+			must.Contain(t, story.FirstDeadLetterHeaders(w), c.want)
 
 			w.Handle(func(r world.Request) world.Reply {
 				return world.Reply{Status: http.StatusUnauthorized, Body: fmt.Sprintf("%#v", r)}
@@ -191,7 +192,7 @@ func TestATokenInAnyPathOfTheServiceIsShownNowhere(t *testing.T) {
 
 			shown := allThatIsShown(w, r)
 			must.Contain(t, shown, service+"/v2/***/send")
-			must.Contain(t, firstDeadLetterHeaders(w), "refused ", "/v2/***/send")
+			must.Contain(t, story.FirstDeadLetterHeaders(w), "refused ", "/v2/***/send")
 			must.Omit(t, shown, "s3cret")
 
 			w.Handle(quoteAll(http.StatusBadGateway))

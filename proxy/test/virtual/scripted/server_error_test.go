@@ -9,6 +9,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -95,9 +96,9 @@ func TestTheNoticesOf500sTeachTheHealthPathAndTheSetting(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 
 		for _, condition := range []string{"dead-letters", "brake"} {
-			must.Contain(t, shownNotice(r, condition).Remedy.String(), "set FORWARD_HEALTH_PATH", "set FORWARD_STATUS_FAIL=500")
+			must.Contain(t, story.ShownNotice(r, condition).Remedy.String(), "set FORWARD_HEALTH_PATH", "set FORWARD_STATUS_FAIL=500")
 		}
-		must.Contain(t, shownNotice(r, "brake").Remedy.String(), "may have saved the work", "--release-brake")
+		must.Contain(t, story.ShownNotice(r, "brake").Remedy.String(), "may have saved the work", "--release-brake")
 	})
 }
 
@@ -113,7 +114,7 @@ func TestAHandlerThatRollsBackPaysNothingForAnOutageOrFailingMessages(t *testing
 			return world.Reply{}
 		})
 		w.Start("first")
-		deliver(w, world.Message("before"))
+		story.Deliver(w, world.Message("before"))
 
 		isDown.Store(true)
 		ids := world.IDs("m", 120)
@@ -157,7 +158,7 @@ func retryFailedMessages(w *world.World, count int, reply world.Reply) {
 	w.Handle(world.Always(reply))
 	w.Script("good", world.Reply{})
 	w.Start("second")
-	wantPutBack(w, count, byReason("unknown-outcome"))
+	story.WantPutBack(w, count, story.ByReason("unknown-outcome"))
 }
 
 func TestRetriedDeadLettersThatGet500AgainDoNotHoldUpLiveMessages(t *testing.T) {

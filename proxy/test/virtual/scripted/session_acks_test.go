@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -16,7 +17,7 @@ func TestTheAckOfAnEndedSessionIsNotSent(t *testing.T) {
 		w.Start("first", "PREFETCH=1", "FORWARD_CONCURRENCY=1")
 		w.Until(time.Second)
 		w.Net.Legs("", world.BrokerAddress)[0].Cut()
-		id, giveBack := takeAsAnotherClient(t, w)
+		id, giveBack := story.TakeAsAnotherClient(t, w)
 		w.Want("what the other client has", id, "a")
 		w.Until(15 * time.Second)
 		w.WantRequests("a #1 200", "b #1 open @10s")
@@ -102,7 +103,7 @@ func TestAnAlarmHoldsUpDeadLettersButNeitherAcksNorAShutdown(t *testing.T) {
 		w.Until(time.Minute)
 		r.WantState("waiting", "dead letters of queue orders", "blocks publishers", "memory")
 		w.WantLogged(1, "waiting", "part=dead letters")
-		w.Want("unsettled", idsInQueue(w, world.Queue), []string{"stuck"})
+		w.Want("unsettled", story.IDsInQueue(w, world.Queue), []string{"stuck"})
 		w.WantDuration("the end", r.Stop(), "1m2s..1m3s")
 		w.WantQueue(world.Queue, 1, 0)
 		w.Broker.SetAlarm(false)

@@ -8,6 +8,7 @@ import (
 
 	"rabbitonce/proxy/broker/policy"
 	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -36,7 +37,7 @@ func addRetryLoop(w *world.World) {
 
 // wantDangers starts a replica, which must warn of n dangers, all with these texts.
 func wantDangers(w *world.World, replica string, n int, texts ...string) {
-	r := w.Start(replica, withManagement)
+	r := w.Start(replica, story.WithManagement)
 	time.Sleep(time.Second)
 	r.Stop()
 
@@ -110,14 +111,14 @@ func TestRemediesSpareOtherQueues(t *testing.T) {
 
 	runBesideSubscribers(t, "those that share a policy", nil, func(w *world.World) {
 		w.Broker.Bind("shop", publishedKey, world.Queue)
-		w.Broker.SetPolicy(fakebroker.Policy{Name: "all", Pattern: ".*", Definition: object{"dead-letter-exchange": ""}})
+		w.Broker.SetPolicy(fakebroker.Policy{Name: "all", Pattern: ".*", Definition: story.Definition{"dead-letter-exchange": ""}})
 		wantDangers(w, "first", 1, "set dead-letter-routing-key", "in a policy for ^orders$", "higher priority")
 	})
 }
 
 func TestDeadLetterIsNeverPublishedAsANewEvent(t *testing.T) {
 	runBesideSubscribers(t, "an unread policy sets the key", amqp.Table{"x-dead-letter-exchange": "shop"}, func(w *world.World) {
-		w.Broker.SetPolicy(fakebroker.Policy{Name: "key", Pattern: "^orders$", Definition: object{"dead-letter-routing-key": "dead"}})
+		w.Broker.SetPolicy(fakebroker.Policy{Name: "key", Pattern: "^orders$", Definition: story.Definition{"dead-letter-routing-key": "dead"}})
 		w.Broker.Bind("shop", "dead", "failed")
 		w.Handle(world.Always(world.Reply{Status: 500}))
 		w.Start("first", "DEADLETTER_MODE=reject", "RETRY_BACKOFF=30s", "RETRY_MAX_ATTEMPTS=2")

@@ -2,11 +2,7 @@ package scripted
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
-	"io"
-	"net"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -16,55 +12,9 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/status"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
-
-// clientFrame is an AMQP frame on its way to the broker.
-type clientFrame []byte
-
-// isBasic reports whether it is this method of the class basic.
-func (f clientFrame) isBasic(method byte) bool {
-	return f[0] == 1 && bytes.HasPrefix(f[7:], []byte{0, 60, 0, method})
-}
-
-func (f clientFrame) consumes(queue string) bool {
-	return f.isBasic(20) && string(f[14:14+f[13]]) == queue
-}
-
-// method returns a frame of the class basic on the same channel.
-func (f clientFrame) method(method byte, arguments ...byte) []byte {
-	return slices.Concat(f[:3], []byte{0, 0, 0, byte(4 + len(arguments)), 0, 60, 0, method}, arguments, []byte{0xce})
-}
-
-// editFrames lets edit replace each frame before the broker reads it. It may sleep, which holds up that connection.
-func editFrames(w *world.World, edit func(clientFrame) []byte) {
-	w.Net.Serve(world.BrokerAddress, func(conn net.Conn) {
-		c := &editedConn{Conn: conn, edit: edit}
-		_, _ = io.CopyN(&c.unread, conn, 8) // the protocol header
-		w.Broker.Serve(c)
-	})
-}
-
-type editedConn struct {
-	net.Conn
-	edit   func(clientFrame) []byte
-	unread bytes.Buffer
-}
-
-func (c *editedConn) Read(p []byte) (int, error) {
-	if c.unread.Len() == 0 {
-		var frame bytes.Buffer
-		_, err := io.CopyN(&frame, c.Conn, 7)
-		if err == nil {
-			_, err = io.CopyN(&frame, c.Conn, int64(binary.BigEndian.Uint32(frame.Bytes()[3:]))+1)
-		}
-		if err != nil {
-			return 0, err
-		}
-		c.unread.Write(c.edit(frame.Bytes()))
-	}
-	return c.unread.Read(p)
-}
 
 // The default queue shares its connection with the last of these.
 var (
@@ -77,7 +27,7 @@ func sessionEnds(queue, why string) string {
 	return fmt.Sprintf("rabbitonce_session_ends_total{queue=%q,why=%q}", queue, why)
 }
 
-func opensConsumerConnection(f clientFrame) bool {
+func opensConsumerConnection(f story.ClientFrame) bool {
 	return bytes.Contains(f, []byte("rabbitonce consumer"))
 }
 
@@ -86,13 +36,13 @@ func TestTroubleOfAQueueSparesItsNeighbour(t *testing.T) {
 	for _, trouble := range []string{"channel-closed", "undecodable", "pause during the start"} {
 		world.RunCase(t, trouble, withSharing, func(t *testing.T, w *world.World) {
 			var dials, starts atomic.Int64
-			editFrames(w, func(f clientFrame) []byte {
+			story.EditFrames(w, func(f story.ClientFrame) []byte {
 				switch {
 				case opensConsumerConnection(f):
 					dials.Add(1)
-				case !f.consumes(world.Queue) || w.Elapsed() < time.Second:
+				case !f.Consumes(world.Queue) || w.Elapsed() < time.Second:
 				case trouble == "channel-closed" && starts.Add(1) <= 4:
-					return append(f.method(80, 0, 0, 0, 0, 0, 0, 0, 9, 0), f...) // basic.ack of an unknown tag
+					return append(f.Method(80, 0, 0, 0, 0, 0, 0, 0, 9, 0), f...) // basic.ack of an unknown tag
 				case trouble == "pause during the start" && starts.Add(1) == 1:
 					w.Until(5 * time.Second)
 				}
@@ -143,12 +93,12 @@ func TestTroubleOfAQueueSparesItsNeighbour(t *testing.T) {
 func TestQueueThatBreaksAConnectionNoLongerSharesOne(t *testing.T) {
 	world.Run(t, withSharing, func(t *testing.T, w *world.World) {
 		var dials, acks atomic.Int64
-		editFrames(w, func(f clientFrame) []byte {
+		story.EditFrames(w, func(f story.ClientFrame) []byte {
 			if opensConsumerConnection(f) {
 				dials.Add(1)
 			}
-			if f.isBasic(80) && acks.Add(1) <= 3 {
-				return f.method(110, 0) // basic.recover without requeue: 540 NOT_IMPLEMENTED
+			if f.IsBasic(80) && acks.Add(1) <= 3 {
+				return f.Method(110, 0) // basic.recover without requeue: 540 NOT_IMPLEMENTED
 			}
 			return f
 		})
@@ -159,7 +109,7 @@ func TestQueueThatBreaksAConnectionNoLongerSharesOne(t *testing.T) {
 		r.WantMetric(sessionEnds(world.Queue, "connection-closed"), 3)
 		r.WantMetric(sessionEnds(neighbour, "connection-closed"), 1)
 		dials.Store(0)
-		cutFromBroker(w, "first") // no queue's fault, so they share again
+		story.CutFromBroker(w, "first") // no queue's fault, so they share again
 		time.Sleep(time.Minute)
 		r.WantMetric(sessionEnds(neighbour, "network"), 1)
 		r.WantState("consuming")
@@ -171,19 +121,19 @@ func TestLargeBodiesOnASharedConnectionArriveUnchanged(t *testing.T) {
 	world.Run(t, withSharing, func(t *testing.T, w *world.World) {
 		all := world.IDs("large", 8)
 		for i, id := range all {
-			publishSized(w, []string{world.Queue, neighbour}[i%2], 700_000, id)
+			story.PublishSized(w, []string{world.Queue, neighbour}[i%2], 700_000, id)
 		}
 		w.Start("first")
 		time.Sleep(time.Second)
 		w.WantOnce(all...)
-		wantWholeBodies(w, 700_000, all...)
+		story.WantWholeBodies(w, 700_000, all...)
 	})
 }
 
 func TestAutoDeleteQueuesShareConnections(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		others := world.IDs("other", 2*broker.PoolSize)
-		declareAutoDelete(t, w, nil, append(others, world.Queue)...)
+		story.DeclareAutoDelete(t, w, nil, append(others, world.Queue)...)
 		r := w.Start("first", "QUEUES="+strings.Join(others, ",")+","+world.Queue)
 		time.Sleep(time.Second)
 		w.Want("connections, with one for the publisher", len(w.Net.Legs("first", world.BrokerAddress)) <= 2*broker.PoolSize+1, true)

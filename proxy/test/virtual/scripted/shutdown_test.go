@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -29,7 +30,7 @@ func TestAShutdownFinishesRequestsAndReturnsTheRestOnce(t *testing.T) {
 			w.Start("second")
 			time.Sleep(time.Second)
 			w.WantOnce(orders...)
-			w.Want("returns", mostReturns(w), 1)
+			w.Want("returns", story.MostReturns(w), 1)
 			w.WantSettled()
 		})
 	}
@@ -86,8 +87,6 @@ func TestASuccessIsAckedAtShutdownEvenIfTheStoreHangs(t *testing.T) {
 	})
 }
 
-const returnedToTheQueue = `rabbitonce_deliveries_total{outcome="returned"}`
-
 func TestAShutdownGivesUpAllThatWaitsAndFinishesTheRequest(t *testing.T) {
 	for ordering, retrying := range map[string][]string{"none": {"failed"}, "queue": nil} {
 		world.RunCase(t, ordering, world.Options{}, func(_ *testing.T, w *world.World) {
@@ -101,7 +100,7 @@ func TestAShutdownGivesUpAllThatWaitsAndFinishesTheRequest(t *testing.T) {
 			waiting := len(retrying) + 91
 			r.Terminate()
 			w.Until(time.Second)
-			r.WantMetric(returnedToTheQueue, float64(waiting))
+			r.WantMetric(story.ReturnedToTheQueue, float64(waiting))
 			r.WantMetric("rabbitonce_waiting", 0)
 			w.WantDuration("the end", r.Wait(), "4.1s..4.2s")
 			w.WantDone("slow")
@@ -153,13 +152,13 @@ func TestADrainWaitsTwoSecondsForTheConfirmOfADeadLetter(t *testing.T) {
 		"session lost":       {func(w *world.World, r *world.Replica) { w.Net.Legs(r.Name, world.BrokerAddress)[0].Cut() }, time.Second, "returned", "500ms"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var confirms confirmDelay
-			world.Run(t, confirms.options(), func(_ *testing.T, w *world.World) {
+			var confirms story.ConfirmDelay
+			world.Run(t, confirms.Options(), func(_ *testing.T, w *world.World) {
 				w.Handle(world.Always(world.Reply{Status: 400}))
 				r := w.Start("first", "LOG_LEVEL=debug")
 				w.Publish("declares the dead-letter queue")
 				w.Until(10 * time.Second)
-				confirms.set(c.confirm)
+				confirms.Set(c.confirm)
 				w.PublishTo(world.Queue, world.Message("a"))
 				time.Sleep(500 * time.Millisecond)
 				c.drain(w, r)

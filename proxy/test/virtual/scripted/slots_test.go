@@ -6,6 +6,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -38,7 +39,7 @@ func TestASlowLookupLeavesTheRateToOthers(t *testing.T) {
 
 func TestARefusedDeadLetterHoldsNoSlot(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
-		blockDeadLetterQueue(w)
+		story.BlockDeadLetterQueue(w)
 		r := w.Start("first", "FORWARD_CONCURRENCY=1", "PREFETCH=4")
 		w.PublishTo(world.Queue, amqp.Publishing{Body: []byte("no ID")})
 		w.Until(3 * time.Second)
@@ -54,15 +55,15 @@ func TestAMessageThatTheBrakeHoldsTooLongMovesToAWaitQueue(t *testing.T) {
 	for name, canMove := range map[string]bool{"moves": true, "stays where it cannot": false} {
 		world.RunCase(t, name, world.Options{}, func(_ *testing.T, w *world.World) {
 			if !canMove {
-				spoilWaitQueue(w, "orders.wait.30s")
+				story.SpoilWaitQueue(w, "orders.wait.30s")
 			}
 			w.Handle(world.Always(world.Reply{Status: 504}))
 			w.Publish(world.IDs("m", 20)...)
 			r := w.Start("first", world.DefaultPolicy, "PREFETCH=40") // from a full prefetch, the brake would pass over them earlier
 			w.Until(10 * time.Minute)
-			r.WantMetric(movedToWaitQueues, 0)
+			r.WantMetric(story.MovedToWaitQueues, 0)
 			w.Until(16 * time.Minute)
-			w.Want("moved", r.Metric(movedToWaitQueues) > 0, canMove)
+			w.Want("moved", r.Metric(story.MovedToWaitQueues) > 0, canMove)
 			r.WantMetric(`rabbitonce_deliveries_total{outcome="returned"}`, 0)
 			w.Want("wait queues besides the one for 30 seconds", w.Broker.Queues(), []string{"orders", "orders.dead", "orders.wait.30s"})
 			w.Handle(nil)

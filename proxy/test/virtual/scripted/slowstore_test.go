@@ -13,6 +13,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/testseed"
 	"rabbitonce/proxy/test/kit/world"
 	"rabbitonce/proxy/wait"
@@ -48,9 +49,9 @@ func constantDelay(delay time.Duration) func() time.Duration {
 func acceptEachOnce(t *testing.T, w *world.World, delay time.Duration) {
 	var seen sync.Map
 	w.Handle(func(r world.Request) world.Reply {
-		entries := []batchEntry{{Key: r.ID, Unknown: r.Header.Get("Delivery-Outcome-Unknown") == "true"}}
+		entries := []story.BatchEntry{{Key: r.ID, Unknown: r.Header.Get("Delivery-Outcome-Unknown") == "true"}}
 		if r.ID == "" {
-			entries = entriesOf(r)
+			entries = story.EntriesOf(r)
 		}
 
 		for _, e := range entries {
@@ -60,7 +61,7 @@ func acceptEachOnce(t *testing.T, w *world.World, delay time.Duration) {
 			}
 		}
 		w.WantDuration("the time until the deadline", time.Until(w.Record(entries[0].Key).Deadline), "59.999s..75s")
-		return world.Reply{Body: listed(entries).Body, Delay: delay}
+		return world.Reply{Body: story.Listed(entries).Body, Delay: delay}
 	})
 }
 
@@ -90,7 +91,7 @@ func TestASlowStoreAllowsHalfOfTheIdealSpeed(t *testing.T) {
 			ideal := (rounds + 1) * c.roundTrip // the last round trip only records
 			time.Sleep(2 * ideal)
 
-			r.WantMetric(doneDeliveries, float64(10+messages))
+			r.WantMetric(story.DoneDeliveries, float64(10+messages))
 			r.WantMetric(storeErrors, 0)
 			r.WantMetric("rabbitonce_late_claims_total", 0)
 		})
@@ -112,7 +113,7 @@ func TestClaimsThatQueueBehindEachOtherAreNotRepeated(t *testing.T) {
 			}
 			time.Sleep(16 * roundTrip) // twice the ideal time
 
-			r.WantMetric(doneDeliveries, messages)
+			r.WantMetric(story.DoneDeliveries, messages)
 			r.WantMetric(`rabbitonce_store_operations_total{operation="claim",result="ok"}`, messages+1) // and the probe at startup
 			r.WantMetric(storeErrors, 0)
 		})
@@ -148,14 +149,14 @@ func TestAStoreWhoseDelayJumpsHarmsNoMessage(t *testing.T) {
 				total := func(metric string) int { return int(first.Metric(metric) + second.Metric(metric)) }
 
 				w.Until(jumpsEnd + 5*time.Second)
-				before := total(doneDeliveries)
+				before := total(story.DoneDeliveries)
 				time.Sleep(5100 * time.Millisecond)
-				if done := total(doneDeliveries) - before; done < 5*fullSpeed {
+				if done := total(story.DoneDeliveries) - before; done < 5*fullSpeed {
 					t.Errorf("%d messages in five seconds after the jumps, want %d", done, 5*fullSpeed)
 				}
 
 				w.Until(5 * time.Minute)
-				w.Want("done", total(doneDeliveries), len(ids))
+				w.Want("done", total(story.DoneDeliveries), len(ids))
 				w.Want("failed operations", total(storeErrors), 0)
 				w.Want("lost leases", total("rabbitonce_lease_lost_total"), 0)
 				w.WantFinished()
@@ -165,8 +166,8 @@ func TestAStoreWhoseDelayJumpsHarmsNoMessage(t *testing.T) {
 }
 
 func TestABatchWaitsForMoreMessagesOnASlowStore(t *testing.T) {
-	world.Run(t, batchOptions(), func(_ *testing.T, w *world.World) {
-		listOutcomes(w)
+	world.Run(t, story.BatchOptions(), func(_ *testing.T, w *world.World) {
+		story.ListOutcomes(w)
 		startWithStoreDelay(w, "first", constantDelay(600*time.Millisecond))
 		w.Publish(world.IDs("filler", 30)...)
 		w.Until(time.Minute)
@@ -176,7 +177,7 @@ func TestABatchWaitsForMoreMessagesOnASlowStore(t *testing.T) {
 			time.Sleep(50 * time.Millisecond)
 		}
 		w.Until(2 * time.Minute)
-		wantBatches(w, "a b c")
+		story.WantBatches(w, "a b c")
 	})
 }
 
@@ -278,7 +279,7 @@ func TestTheLogFollowsAStoreThatRecoversAndSlowsAgain(t *testing.T) {
 
 		w.WantLogged(2, limits)
 		w.WantLogged(1, limits, "detail=a claim takes 300 ms")
-		w.WantLogged(1, noticeEnded, "notice=slow-store")
+		w.WantLogged(1, story.NoticeEnded, "notice=slow-store")
 		w.WantLogged(1, limits, "detail=a claim takes 900 ms")
 	})
 }

@@ -22,6 +22,7 @@ import (
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/pipeline/telemetry/tracing"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -141,7 +142,7 @@ func requestSpan(parent, attempt, status, outcome string, more map[string]string
 func TestSpansOfARetryADuplicateAndADeadLetter(t *testing.T) {
 	receiver := newSpanReceiver(t, 0)
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
-		w.Script("a", repliesWith(500, 200)...)
+		w.Script("a", story.RepliesWith(500, 200)...)
 		w.Script("b", world.Reply{Status: 400})
 		r := w.Start("first", receiver.setting, "OTEL_SERVICE_NAME=payments", "OTEL_EXPORTER_OTLP_HEADERS=api-key=a%20b",
 			"OTEL_RESOURCE_ATTRIBUTES=deployment.environment.name=test%20bed,service.name=x", "OTEL_EXPORTER_OTLP_COMPRESSION=gzip",
@@ -253,5 +254,28 @@ func TestASpanHasTheMethodOfItsRequest(t *testing.T) {
 		request := shapesOf(receiver.received())[1]
 		w.Want("name", request.Name, "PUT")
 		w.Want("method", request.Attributes["http.request.method"], "PUT")
+	})
+}
+
+func TestEachMessageOfABatchHasItsTrace(t *testing.T) {
+	receiver := newSpanReceiver(t, 0)
+	story.RunBatches(t, "spans", story.BatchOptions(receiver.setting), func(w *world.World, r *world.Replica) {
+		story.ListOutcomes(w, "b=reject")
+		traced := world.Message("b")
+		traced.Headers = amqp.Table{"traceparent": sampledParent}
+		story.PublishTogether(w, "a")
+		w.PublishTo(world.Queue, traced)
+		time.Sleep(time.Minute)
+		r.Stop()
+		var got []string
+		for _, s := range receiver.received() {
+			if attributes := spanAttributes(s.Attributes); attributes["messaging.batch.message_count"] == "2" {
+				got = append(got, fmt.Sprintf("00-%x-%x-01 %s", s.TraceId, s.SpanId, attributes["rabbitonce.outcome"]))
+			}
+		}
+		entries := story.EntriesOf(w.Requests()[2])
+		want := []string{fmt.Sprint(entries[0].Headers["traceparent"], " done"), fmt.Sprint(entries[1].Headers["traceparent"], " reject")}
+		w.Want("spans", slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want)))
+		w.WantText("the trace of b", want[1], publishersTrace)
 	})
 }

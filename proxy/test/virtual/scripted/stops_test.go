@@ -11,20 +11,13 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"rabbitonce/proxy/status"
 	"rabbitonce/proxy/test/kit/fakebroker"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
-const (
-	mayHaveDropped = "the broker may have dropped messages"
-	droppedQueue   = "dropped"
-)
-
-func expiringAfter(ttl time.Duration) amqp.Table {
-	return amqp.Table{"x-message-ttl": ttl.Milliseconds()}
-}
+const droppedQueue = "dropped"
 
 // keepingDropped adds a dead-letter exchange that leads to droppedQueue.
 func keepingDropped(arguments amqp.Table) amqp.Table {
@@ -39,23 +32,6 @@ func runWithLimits(t *testing.T, name string, arguments amqp.Table, settings []s
 		w.Declare(droppedQueue, nil)
 		test(t, w)
 	})
-}
-
-// noticeNamed returns the zero Notice if the replica's page has none of that name.
-func noticeNamed(r *world.Replica, name string) status.Notice {
-	_, queues := r.Snapshots()
-	for _, notice := range queues[0].Notices() {
-		if notice.Name == name {
-			return notice
-		}
-	}
-	return status.Notice{}
-}
-
-func startSettled(w *world.World, name string, settings ...string) *world.Replica {
-	r := w.Start(name, settings...)
-	time.Sleep(40 * time.Second)
-	return r
 }
 
 func countDropped(w *world.World) int { return len(w.Broker.Messages(droppedQueue)) }
@@ -86,7 +62,7 @@ func stopCauses() map[string]stopCause {
 		}},
 		"broker out of reach": {notice: "broker", set: func(w *world.World, r *world.Replica, on bool) {
 			w.SetDown(world.BrokerAddress, on)
-			cutFromBroker(w, r.Name)
+			story.CutFromBroker(w, r.Name)
 		}},
 		"consumer cancelled in a store outage": {
 			notice: "store", settings: []string{"PREFETCH=4"},
@@ -103,32 +79,32 @@ func stopCauses() map[string]stopCause {
 func TestAStopThatOutlastsTheTTLWarnsDuringAndAfterIt(t *testing.T) {
 	for name, cause := range stopCauses() {
 		for ttl, text := range map[time.Duration]string{20 * time.Second: "20 s", 2 * time.Minute: "2 min"} {
-			runWithLimits(t, name+" under "+text, keepingDropped(expiringAfter(ttl)), cause.settings, func(t *testing.T, w *world.World) {
-				r := startSettled(w, "first")
+			runWithLimits(t, name+" under "+text, keepingDropped(story.ExpiringAfter(ttl)), cause.settings, func(t *testing.T, w *world.World) {
+				r := story.StartSettled(w, "first")
 				ids := world.IDs("order", 30)
 
 				cause.set(w, r, true)
 				w.Publish(ids...)
 				time.Sleep(ttl - 8*time.Second)
-				meanwhile := noticeNamed(r, cause.notice).Meanwhile
+				meanwhile := story.ShownNotice(r, cause.notice).Meanwhile
 				must.Contain(t, meanwhile, "a TTL of "+text, "go to the queue's dead-letter exchange")
 				must.Omit(t, meanwhile, "nothing is dead-lettered")
-				w.Want("the warning before the TTL", noticeNamed(r, "dropped").What, "")
+				w.Want("the warning before the TTL", story.ShownNotice(r, "dropped").What, "")
 
 				time.Sleep(33 * time.Second)
 				w.Want("the broker has dropped some", countDropped(w) > 0, true)
-				w.Want("the warning during the stop", noticeNamed(r, "dropped").What, mayHaveDropped)
+				w.Want("the warning during the stop", story.ShownNotice(r, "dropped").What, story.MayHaveDropped)
 
 				cause.set(w, r, false)
 				time.Sleep(14 * time.Minute)
-				must.Contain(t, renderedPage(r), "The broker may have dropped messages", "outlasted its TTL of "+text)
-				w.WantLogged(1, mayHaveDropped, "level=WARN", "notice=dropped")
+				must.Contain(t, story.StatusPageOf(r), "The broker may have dropped messages", "outlasted its TTL of "+text)
+				w.WantLogged(1, story.MayHaveDropped, "level=WARN", "notice=dropped")
 
-				redrive := noticeNamed(r, "dropped").RemedyFor(world.Queue).Commands()[0]
+				redrive := story.ShownNotice(r, "dropped").RemedyFor(world.Queue).Commands()[0]
 				w.Want("the exit code of "+redrive, w.Command(strings.Fields(redrive)[1:]...).Code, 0)
 				time.Sleep(2 * time.Minute)
 				w.WantOnce(ids...)
-				w.Want("the warning after 15 minutes", noticeNamed(r, "dropped").What, "")
+				w.Want("the warning after 15 minutes", story.ShownNotice(r, "dropped").What, "")
 			})
 		}
 	}
@@ -141,21 +117,21 @@ func TestAStopThatFillsTheQueueWarnsDuringAndAfterIt(t *testing.T) {
 		}
 
 		runWithLimits(t, name, keepingDropped(amqp.Table{"x-max-length": int64(20)}), cause.settings, func(t *testing.T, w *world.World) {
-			r := startSettled(w, "first")
+			r := story.StartSettled(w, "first")
 
 			cause.set(w, r, true)
 			w.Publish(world.IDs("early", 10)...)
 			time.Sleep(time.Minute)
-			must.Contain(t, noticeNamed(r, cause.notice).Meanwhile, "a limit of 20 messages", "drops the oldest")
-			w.Want("the warning below the limit", noticeNamed(r, "dropped").What, "")
+			must.Contain(t, story.ShownNotice(r, cause.notice).Meanwhile, "a limit of 20 messages", "drops the oldest")
+			w.Want("the warning below the limit", story.ShownNotice(r, "dropped").What, "")
 
 			w.Publish(world.IDs("late", 20)...)
 			time.Sleep(10 * time.Second)
-			must.Contain(t, noticeNamed(r, "dropped").Said, "filled it to its limit of 20 messages")
+			must.Contain(t, story.ShownNotice(r, "dropped").Said, "filled it to its limit of 20 messages")
 
 			cause.set(w, r, false)
 			time.Sleep(time.Minute)
-			redrive := noticeNamed(r, "dropped").RemedyFor(world.Queue).Commands()[0]
+			redrive := story.ShownNotice(r, "dropped").RemedyFor(world.Queue).Commands()[0]
 			w.Want("the exit code of "+redrive, w.Command(strings.Fields(redrive)[1:]...).Code, 0)
 			time.Sleep(time.Minute)
 			w.WantOnce(slices.Concat(world.IDs("early", 10), world.IDs("late", 20))...)
@@ -167,7 +143,7 @@ func TestTheWarningRecoversWhatAFullQueueRefusedIntoItsExchange(t *testing.T) {
 	arguments := keepingDropped(amqp.Table{"x-queue-type": "classic", "x-max-length": int64(20), "x-overflow": "reject-publish-dlx"})
 
 	runWithLimits(t, "reject-publish-dlx", arguments, nil, func(t *testing.T, w *world.World) {
-		r := startSettled(w, "first")
+		r := story.StartSettled(w, "first")
 		ids := world.IDs("order", 30)
 
 		r.SetPaused(true)
@@ -176,11 +152,11 @@ func TestTheWarningRecoversWhatAFullQueueRefusedIntoItsExchange(t *testing.T) {
 			w.Publish(id)
 		}
 		time.Sleep(time.Minute)
-		must.Contain(t, noticeNamed(r, "paused").Meanwhile, "refuses new messages", "go to the queue's dead-letter exchange")
+		must.Contain(t, story.ShownNotice(r, "paused").Meanwhile, "refuses new messages", "go to the queue's dead-letter exchange")
 
 		r.SetPaused(false)
 		time.Sleep(time.Minute)
-		notice := noticeNamed(r, "dropped")
+		notice := story.ShownNotice(r, "dropped")
 		must.Omit(t, notice.Meanwhile, "are lost")
 
 		redrive := notice.RemedyFor(world.Queue).Commands()[0]
@@ -198,8 +174,8 @@ func TestAStopThatHoldsDeliveriesBeyondTheTTLWarnsOnlyIfItReturnsThem(t *testing
 		"they stay":                 {play: func(*world.World) {}},
 		"the consumer is cancelled": {play: func(w *world.World) { w.Broker.CancelConsumers(world.Queue) }, dropped: 3},
 	} {
-		runWithLimits(t, name, keepingDropped(expiringAfter(20*time.Second)), nil, func(_ *testing.T, w *world.World) {
-			startSettled(w, "first")
+		runWithLimits(t, name, keepingDropped(story.ExpiringAfter(20*time.Second)), nil, func(_ *testing.T, w *world.World) {
+			story.StartSettled(w, "first")
 			w.SetStoreDown(true)
 			w.Publish("a", "b", "c")
 			time.Sleep(32 * time.Second)
@@ -210,41 +186,28 @@ func TestAStopThatHoldsDeliveriesBeyondTheTTLWarnsOnlyIfItReturnsThem(t *testing
 			time.Sleep(time.Minute)
 
 			w.Want("dropped messages", countDropped(w), c.dropped)
-			w.WantLogged(min(c.dropped, 1), mayHaveDropped)
+			w.WantLogged(min(c.dropped, 1), story.MayHaveDropped)
 		})
 	}
 }
 
-func TestAFailingLoginUnderATTLWarns(t *testing.T) {
-	runShop(t, "in a policy", []string{withManagement}, func(t *testing.T, w *world.World, app *shop) {
-		w.Broker.SetPolicy(fakebroker.Policy{Name: "ttl", Pattern: "^orders$", Definition: map[string]any{"message-ttl": 60_000}})
-		app.set(shopHabits{password: "other"})
-		r := w.Start("first")
-		w.Publish("a")
-		time.Sleep(70 * time.Second)
-
-		must.Contain(t, noticeNamed(r, "login").Meanwhile, "a TTL of 1 min", "are lost, because")
-		w.Want("the warning", noticeNamed(r, "dropped").What, mayHaveDropped)
-	})
-}
-
 func TestTheBrakeNamesTheTTLWhileItHoldsAllMessages(t *testing.T) {
-	runWithLimits(t, "a day", expiringAfter(24*time.Hour), nil, func(t *testing.T, w *world.World) {
+	runWithLimits(t, "a day", story.ExpiringAfter(24*time.Hour), nil, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Status: http.StatusUnprocessableEntity}))
 		r := w.Start("first")
 		w.Publish(world.IDs("order", 100)...)
 		time.Sleep(5 * time.Minute)
 
-		must.Contain(t, noticeNamed(r, "brake").Meanwhile, "a TTL of 1 d")
-		w.Want("the warning", noticeNamed(r, "dropped").What, "")
+		must.Contain(t, story.ShownNotice(r, "brake").Meanwhile, "a TTL of 1 d")
+		w.Want("the warning", story.ShownNotice(r, "dropped").What, "")
 	})
 }
 
 func TestTheWarningSaysWhatBecameOfTheMessages(t *testing.T) {
 	const redriveExpired = "rabbitonce redrive orders --from dropped --reason broker-expired --since "
-	ttl := expiringAfter(20 * time.Second)
+	ttl := story.ExpiringAfter(20 * time.Second)
 	toExchange := amqp.Table{"x-message-ttl": int64(20_000), "x-dead-letter-exchange": "dlx"}
-	withAPI := []string{withManagement}
+	withAPI := []string{story.WithManagement}
 
 	for name, c := range map[string]struct {
 		arguments amqp.Table
@@ -287,7 +250,7 @@ func TestTheWarningSaysWhatBecameOfTheMessages(t *testing.T) {
 			if c.policy != nil {
 				w.Broker.SetPolicy(fakebroker.Policy{Name: "shop", Pattern: "^orders$", Definition: c.policy})
 			}
-			r := startSettled(w, "first")
+			r := story.StartSettled(w, "first")
 
 			r.SetPaused(true)
 			time.Sleep(2 * time.Second)
@@ -298,13 +261,13 @@ func TestTheWarningSaysWhatBecameOfTheMessages(t *testing.T) {
 			r.SetPaused(false)
 			time.Sleep(time.Minute)
 
-			notice := noticeNamed(r, "dropped")
+			notice := story.ShownNotice(r, "dropped")
 			text := notice.Meanwhile + " " + notice.RemedyFor(world.Queue).String()
 			must.Contain(t, text, c.says...)
 			must.Omit(t, text, c.omits)
 
 			report := strings.Join(strings.Fields(r.Command("check").Stdout), " ")
-			must.Contain(t, report, "warn process of orders "+mayHaveDropped, notice.RemedyFor(world.Queue).String())
+			must.Contain(t, report, "warn process of orders "+story.MayHaveDropped, notice.RemedyFor(world.Queue).String())
 		})
 	}
 }
@@ -317,17 +280,17 @@ func TestAStopThatCostsNoMessageRaisesNoWarning(t *testing.T) {
 		}
 	}
 	besideAReplica := func(w *world.World, r *world.Replica) {
-		startSettled(w, "second")
+		story.StartSettled(w, "second")
 		r.SetPaused(true)
 		steadily(w, 3*time.Minute)
 	}
-	shortTTL := expiringAfter(20 * time.Second)
+	shortTTL := story.ExpiringAfter(20 * time.Second)
 
 	for name, c := range map[string]struct {
 		arguments amqp.Table
 		play      func(*world.World, *world.Replica)
 	}{
-		"shorter than the TTL": {expiringAfter(2 * time.Minute), func(w *world.World, r *world.Replica) {
+		"shorter than the TTL": {story.ExpiringAfter(2 * time.Minute), func(w *world.World, r *world.Replica) {
 			r.SetPaused(true)
 			steadily(w, 110*time.Second)
 		}},
@@ -335,16 +298,16 @@ func TestAStopThatCostsNoMessageRaisesNoWarning(t *testing.T) {
 			r.SetPaused(true)
 			time.Sleep(5 * time.Minute)
 		}},
-		"with messages only near its end": {expiringAfter(time.Minute), func(w *world.World, r *world.Replica) {
+		"with messages only near its end": {story.ExpiringAfter(time.Minute), func(w *world.World, r *world.Replica) {
 			r.SetPaused(true)
 			time.Sleep(5 * time.Minute)
 			steadily(w, 50*time.Second)
 		}},
-		"by a brake whose single turns keep the queue empty": {expiringAfter(2 * time.Minute), func(w *world.World, _ *world.Replica) {
+		"by a brake whose single turns keep the queue empty": {story.ExpiringAfter(2 * time.Minute), func(w *world.World, _ *world.Replica) {
 			w.Publish("good")
 			time.Sleep(5 * time.Second)
 
-			w.Handle(world.Always(quickRejection))
+			w.Handle(world.Always(story.QuickRejection))
 			w.Publish(world.IDs("bad", 50)...)
 			for _, id := range world.IDs("later", 40) {
 				time.Sleep(5 * time.Second)
@@ -352,18 +315,18 @@ func TestAStopThatCostsNoMessageRaisesNoWarning(t *testing.T) {
 			}
 		}},
 		"beside a healthy replica":                       {shortTTL, besideAReplica},
-		"beside a healthy replica, under a very low TTL": {expiringAfter(4 * time.Second), besideAReplica},
+		"beside a healthy replica, under a very low TTL": {story.ExpiringAfter(4 * time.Second), besideAReplica},
 		"beside a healthy standby": {
 			amqp.Table{"x-message-ttl": int64(20_000), "x-single-active-consumer": true}, besideAReplica,
 		},
-		"beside a replica with a backlog": {expiringAfter(time.Minute), func(w *world.World, r *world.Replica) {
+		"beside a replica with a backlog": {story.ExpiringAfter(time.Minute), func(w *world.World, r *world.Replica) {
 			w.Handle(world.Always(world.Reply{Status: http.StatusOK, Delay: time.Second}))
-			startSettled(w, "second", "FORWARD_CONCURRENCY=1", "PREFETCH=1")
+			story.StartSettled(w, "second", "FORWARD_CONCURRENCY=1", "PREFETCH=1")
 			r.SetPaused(true)
 			w.Publish(world.IDs("backlog", 10)...)
 			steadily(w, 3*time.Minute)
 		}},
-		"beside another program with a backlog": {expiringAfter(time.Minute), func(w *world.World, r *world.Replica) {
+		"beside another program with a backlog": {story.ExpiringAfter(time.Minute), func(w *world.World, r *world.Replica) {
 			w.StartOtherConsumer(1, time.Second)
 			time.Sleep(time.Minute)
 			r.SetPaused(true)
@@ -373,21 +336,21 @@ func TestAStopThatCostsNoMessageRaisesNoWarning(t *testing.T) {
 		}},
 	} {
 		runWithLimits(t, name, keepingDropped(c.arguments), nil, func(_ *testing.T, w *world.World) {
-			r := startSettled(w, "first")
+			r := story.StartSettled(w, "first")
 			c.play(w, r)
 			r.SetPaused(false)
 			time.Sleep(time.Minute)
 
 			w.Want("dropped messages", countDropped(w), 0)
-			w.WantLogged(0, mayHaveDropped)
+			w.WantLogged(0, story.MayHaveDropped)
 		})
 	}
 }
 
 func TestAPauseWarnsOfABacklogThatWasAlreadyOld(t *testing.T) {
-	runWithLimits(t, "it expires early in the pause", keepingDropped(expiringAfter(2*time.Minute)), nil, func(_ *testing.T, w *world.World) {
+	runWithLimits(t, "it expires early in the pause", keepingDropped(story.ExpiringAfter(2*time.Minute)), nil, func(_ *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Delay: 20 * time.Second}))
-		r := startSettled(w, "first")
+		r := story.StartSettled(w, "first")
 		w.Publish(world.IDs("order", 60)...)
 		time.Sleep(85 * time.Second)
 
@@ -395,18 +358,18 @@ func TestAPauseWarnsOfABacklogThatWasAlreadyOld(t *testing.T) {
 		time.Sleep(4 * time.Minute)
 
 		w.Want("messages were dropped", countDropped(w) > 0, true)
-		w.Want("the warning", noticeNamed(r, "dropped").What, mayHaveDropped)
+		w.Want("the warning", story.ShownNotice(r, "dropped").What, story.MayHaveDropped)
 	})
 }
 
 func TestTheRedriveAfterAStopLeavesOutWhatExpiredBeforeIt(t *testing.T) {
-	arguments := keepingDropped(expiringAfter(20 * time.Second))
+	arguments := keepingDropped(story.ExpiringAfter(20 * time.Second))
 
-	runWithLimits(t, "as printed", arguments, []string{withManagement}, func(t *testing.T, w *world.World) {
+	runWithLimits(t, "as printed", arguments, []string{story.WithManagement}, func(t *testing.T, w *world.World) {
 		w.Publish(world.IDs("stale", 3)...)
 		time.Sleep(5 * time.Minute)
 
-		r := startSettled(w, "first")
+		r := story.StartSettled(w, "first")
 		r.SetPaused(true)
 		time.Sleep(2 * time.Second)
 		w.Publish("order")
@@ -414,7 +377,7 @@ func TestTheRedriveAfterAStopLeavesOutWhatExpiredBeforeIt(t *testing.T) {
 		r.SetPaused(false)
 		time.Sleep(5 * time.Second)
 
-		advice := noticeNamed(r, "dropped").RemedyFor(world.Queue)
+		advice := story.ShownNotice(r, "dropped").RemedyFor(world.Queue)
 		printed := regexp.MustCompile(`run rabbitonce (redrive .*?)\. `).FindStringSubmatch(advice.String())
 		if printed == nil {
 			t.Fatal("the warning prints no redrive")
@@ -427,10 +390,10 @@ func TestTheRedriveAfterAStopLeavesOutWhatExpiredBeforeIt(t *testing.T) {
 }
 
 func TestAnotherReplicaThatTakesNoMessagesDoesNotSilenceTheWarning(t *testing.T) {
-	ttl := keepingDropped(expiringAfter(20 * time.Second))
+	ttl := keepingDropped(story.ExpiringAfter(20 * time.Second))
 
 	runWithLimits(t, "its service is down too", ttl, nil, func(_ *testing.T, w *world.World) {
-		both := []*world.Replica{w.Start("first"), startSettled(w, "second")}
+		both := []*world.Replica{w.Start("first"), story.StartSettled(w, "second")}
 
 		w.SetDown(world.ServiceAddress, true)
 		w.Publish(world.IDs("order", 30)...)
@@ -440,7 +403,7 @@ func TestAnotherReplicaThatTakesNoMessagesDoesNotSilenceTheWarning(t *testing.T)
 
 		w.Want("dropped messages", countDropped(w), 30)
 		for _, r := range both {
-			w.Want("the warning of "+r.Name, noticeNamed(r, "dropped").What, mayHaveDropped)
+			w.Want("the warning of "+r.Name, story.ShownNotice(r, "dropped").What, story.MayHaveDropped)
 		}
 	})
 
@@ -448,19 +411,19 @@ func TestAnotherReplicaThatTakesNoMessagesDoesNotSilenceTheWarning(t *testing.T)
 	runWithLimits(t, "it stands by", singleActive, []string{"RETRY_HOLD=1m", "PREFETCH=4"}, func(_ *testing.T, w *world.World) {
 		const ownService = "own-service:8080"
 		w.ServeServiceAt(ownService)
-		first := startSettled(w, "first", "FORWARD_URL=http://"+ownService+"/")
-		startSettled(w, "second")
+		first := story.StartSettled(w, "first", "FORWARD_URL=http://"+ownService+"/")
+		story.StartSettled(w, "second")
 
 		w.SetDown(ownService, true)
 		w.Publish(world.IDs("order", 30)...)
 		time.Sleep(30 * time.Second)
 
 		w.Want("dropped messages", countDropped(w), 26)
-		w.Want("the warning", noticeNamed(first, "dropped").What, mayHaveDropped)
+		w.Want("the warning", story.ShownNotice(first, "dropped").What, story.MayHaveDropped)
 	})
 
 	runWithLimits(t, "it stops later", ttl, nil, func(_ *testing.T, w *world.World) {
-		first, second := w.Start("first"), startSettled(w, "second")
+		first, second := w.Start("first"), story.StartSettled(w, "second")
 		first.SetPaused(true)
 		time.Sleep(time.Minute)
 
@@ -469,7 +432,7 @@ func TestAnotherReplicaThatTakesNoMessagesDoesNotSilenceTheWarning(t *testing.T)
 		time.Sleep(30 * time.Second)
 
 		w.Want("dropped messages", countDropped(w), 1)
-		w.Want("the warning", noticeNamed(first, "dropped").What, mayHaveDropped)
+		w.Want("the warning", story.ShownNotice(first, "dropped").What, story.MayHaveDropped)
 	})
 }
 
@@ -480,7 +443,7 @@ func TestALimitWarnsThatItsLossMayBeIntended(t *testing.T) {
 		arguments amqp.Table
 		says      []string
 	}{
-		"TTL":    {expiringAfter(time.Minute), []string{intended}},
+		"TTL":    {story.ExpiringAfter(time.Minute), []string{intended}},
 		"length": {amqp.Table{"x-max-length": int64(1)}, []string{"or a retry arrives", "unless a policy sets one: " + intended}},
 	} {
 		runWithLimits(t, name, c.arguments, nil, func(t *testing.T, w *world.World) {
@@ -490,7 +453,7 @@ func TestALimitWarnsThatItsLossMayBeIntended(t *testing.T) {
 }
 
 func TestAReplicaThatStartsWithoutItsBrokerWarnsOnceItKnowsTheTTL(t *testing.T) {
-	runWithLimits(t, "for a minute", keepingDropped(expiringAfter(20*time.Second)), nil, func(_ *testing.T, w *world.World) {
+	runWithLimits(t, "for a minute", keepingDropped(story.ExpiringAfter(20*time.Second)), nil, func(_ *testing.T, w *world.World) {
 		w.SetDown(world.BrokerAddress, true)
 		r := w.Start("first")
 		w.Publish("a")
@@ -500,6 +463,6 @@ func TestAReplicaThatStartsWithoutItsBrokerWarnsOnceItKnowsTheTTL(t *testing.T) 
 		time.Sleep(time.Minute)
 
 		w.Want("dropped messages", countDropped(w), 1)
-		w.Want("the warning", noticeNamed(r, "dropped").What, mayHaveDropped)
+		w.Want("the warning", story.ShownNotice(r, "dropped").What, story.MayHaveDropped)
 	})
 }

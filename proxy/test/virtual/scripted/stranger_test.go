@@ -7,18 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
-const (
-	unlisted2xx    = `rabbitonce_unlisted_2xx_total`
-	doneDeliveries = `rabbitonce_deliveries_total{outcome="done"}`
-)
+const unlisted2xx = `rabbitonce_unlisted_2xx_total`
 
-var (
-	signInPage = world.Reply{Header: http.Header{"Content-Type": {"text/html; charset=utf-8"}}, Body: "<html><title>Sign in</title></html>"}
-	committed  = world.Reply{Status: http.StatusNoContent}
-)
+var committed = world.Reply{Status: http.StatusNoContent}
 
 // runWith204 runs a test in which handler and health path answer 204, and only that counts.
 func runWith204(t *testing.T, name string, settings []string, test func(*world.World, *front)) {
@@ -40,7 +35,9 @@ func runWith204(t *testing.T, name string, settings []string, test func(*world.W
 	})
 }
 
-func (f *front) showPage() { f.intercept(func(*http.Request) *world.Reply { return &signInPage }) }
+func (f *front) showPage() {
+	f.intercept(func(*http.Request) *world.Reply { return &story.SignInPage })
+}
 
 // showPageToNextPosts shows the page for ten seconds, beginning with each of the next POSTs. No probe can see it coming.
 func (f *front) showPageToNextPosts(posts int) {
@@ -54,7 +51,7 @@ func (f *front) showPageToNextPosts(posts int) {
 			until = time.Now().Add(10 * time.Second)
 		}
 		if time.Now().Before(until) {
-			return &signInPage
+			return &story.SignInPage
 		}
 		return nil
 	})
@@ -113,7 +110,7 @@ func TestAStrangersPageIsNeverTheLastAttempt(t *testing.T) {
 			time.Sleep(20 * time.Minute)
 
 			r.WantMetric(unlisted2xx, 8)
-			r.WantMetric(doneDeliveries, 2)
+			r.WantMetric(story.DoneDeliveries, 2)
 			w.Want("flagged", w.Requests()[len(w.Requests())-1].Flagged, name != "lookup")
 			w.WantFinished()
 		})
@@ -146,7 +143,7 @@ func TestTheAttemptAfterAStrangersPageOutlastsAStoreOutage(t *testing.T) {
 			}
 			w.SetStore(world.StoreDown)
 			f.showPage()
-			return &signInPage
+			return &story.SignInPage
 		})
 		w.Publish("a")
 		time.Sleep(10 * time.Second)
@@ -233,7 +230,7 @@ func TestAnOrderedQueueKeepsItsOrderThroughAStrangersPage(t *testing.T) {
 func TestBatchesWaitOutAStrangersPage(t *testing.T) {
 	for _, done := range []string{"FORWARD_STATUS_DONE=204", "FORWARD_STATUS_DONE="} {
 		runWith204(t, done, []string{done, "FORWARD_BATCH=20", "FORWARD_BRAKE_AFTER=1"}, func(w *world.World, f *front) {
-			listOutcomes(w)
+			story.ListOutcomes(w)
 			r := startProven(w)
 			w.Publish(world.IDs("filler", 600)...)
 			time.Sleep(3500 * time.Millisecond)
@@ -250,7 +247,7 @@ func TestBatchesWaitOutAStrangersPage(t *testing.T) {
 			w.Want("the queue flows", len(w.Requests()) > sent, true)
 
 			time.Sleep(5 * time.Minute)
-			r.WantMetric(doneDeliveries, 601)
+			r.WantMetric(story.DoneDeliveries, 601)
 			w.WantFinished()
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -23,11 +24,11 @@ func TestPageAndLogNameTheSettingForAnApplicationsAnswer(t *testing.T) {
 		"an unlisted 201":     {"FORWARD_STATUS_DONE=204", world.Reply{Status: 201}, "set FORWARD_STATUS_DONE=201"},
 		"a refusal with 200":  {"FORWARD_STATUS_DONE=302 FORWARD_DONE_TEXT=/ticket/", world.Reply{Status: 200}, "FORWARD_STATUS_REJECT=200"},
 		"a form's redirect":   {"", redirect("/ticket/15"), "FORWARD_STATUS_DONE=302 and FORWARD_DONE_TEXT=/ticket/"},
-		"a missing text":      {"FORWARD_DONE_TEXT=Thanks", signInPage, "after the work is saved and within the first 64 KiB"},
+		"a missing text":      {"FORWARD_DONE_TEXT=Thanks", story.SignInPage, "after the work is saved and within the first 64 KiB"},
 		"any redirect counts": {"FORWARD_STATUS_DONE=302", redirect("/"), "set FORWARD_DONE_TEXT"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			runUnbraked(t, strings.Fields(c.settings+" FORWARD_BRAKE_AFTER=1"), func(w *world.World, r *world.Replica) {
+			story.RunUnbraked(t, strings.Fields(c.settings+" FORWARD_BRAKE_AFTER=1"), func(w *world.World, r *world.Replica) {
 				w.Handle(world.Always(c.reply))
 				w.Publish("a")
 				time.Sleep(3 * time.Second)
@@ -42,7 +43,7 @@ func TestPageAndLogNameTheSettingForAnApplicationsAnswer(t *testing.T) {
 func TestOneAnswerWithoutTheDoneTextReachesThePage(t *testing.T) {
 	runWith204(t, "healthy", []string{"FORWARD_STATUS_DONE=200", "FORWARD_DONE_TEXT=Thanks"}, func(w *world.World, _ *front) {
 		w.Handle(world.Always(world.Reply{Body: "Thanks"}))
-		w.Script("a", signInPage)
+		w.Script("a", story.SignInPage)
 		r := startProven(w)
 		w.Publish("a")
 		time.Sleep(10 * time.Second)

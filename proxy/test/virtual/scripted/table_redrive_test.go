@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/deadletters/redrive"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -21,7 +22,7 @@ func TestOneOpenTransactionHoldsTheSlotsOnlyOnce(t *testing.T) {
 		first.Kill()
 		end := w.Table.Begin("unrelated")
 		w.Start("second", "FORWARD_CONCURRENCY=4")
-		wantPutBack(w, 24, redrive.Options{})
+		story.WantPutBack(w, 24, redrive.Options{})
 		w.Publish("new")
 		time.Sleep(15 * time.Second) // one poll, and the first step of RETRY_BACKOFF
 		w.Want("requests, with that of the new message", len(w.Requests()), 25)
@@ -41,7 +42,7 @@ func TestARedrivenMessageWithKnownOutcomesIsSent(t *testing.T) {
 		w.Publish("reused")
 		for range 2 {
 			time.Sleep(time.Minute)
-			wantPutBack(w, 1, redrive.Options{})
+			story.WantPutBack(w, 1, redrive.Options{})
 		}
 		time.Sleep(time.Minute)
 		w.WantRequests("reused #1 422", "reused #1 422", "reused #1 200")
@@ -57,13 +58,13 @@ func TestDoubtOutlastsTheRecordAndAnotherDeadLetter(t *testing.T) {
 		r := w.Start("first")
 		w.Publish("a")
 		time.Sleep(time.Minute)
-		wantPutBack(w, 1, redrive.Options{})
+		story.WantPutBack(w, 1, redrive.Options{})
 		time.Sleep(5 * time.Minute)
 		r.WantAdmin("DELETE /queues/orders/messages/a", 200)
-		wantPutBack(w, 1, redrive.Options{})
+		story.WantPutBack(w, 1, redrive.Options{})
 		time.Sleep(time.Minute)
 		w.Table.Commit("a")
-		wantPutBack(w, 1, redrive.Options{})
+		story.WantPutBack(w, 1, redrive.Options{})
 		time.Sleep(time.Minute)
 		w.Want("requests", len(w.Requests()), 4)
 		w.WantLogged(1, "a redriven message was found to be done", "id=a")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/deadletters/redrive"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -69,7 +70,7 @@ func TestTableIsReadForRedrivenMessages(t *testing.T) {
 		r.WantMetric(`rabbitonce_table_findings_total{finding="not-done"}`, 4)
 		w.Table.Commit("late", "forgotten")
 		r.WantAdmin("DELETE /queues/orders/messages/forgotten", 200)
-		wantPutBack(w, 2, redrive.Options{})
+		story.WantPutBack(w, 2, redrive.Options{})
 		time.Sleep(time.Second)
 		r.WantMetric(`rabbitonce_deliveries_total{outcome="done"}`, 2)
 		w.WantRequests("late #1 unanswered", "late #2 flagged unanswered +61s..62s",
@@ -209,7 +210,7 @@ func TestRedrivenMessageWithoutAnAnswerReachesMaxAge(t *testing.T) {
 			w.Publish("a")
 			w.Until(5 * time.Minute)
 			first.Kill()
-			wantPutBack(w, 1, redrive.Options{})
+			story.WantPutBack(w, 1, redrive.Options{})
 			w.Start("second", "FORWARD_ON_UNKNOWN="+policy, "FORWARD_LOOKUP_URL="+world.LookupURL, "RETRY_MAX_AGE=5m", "RETRY_BACKOFF=30s")
 			w.Until(10 * time.Minute)
 			w.WantDeadLetters()
@@ -269,10 +270,28 @@ func TestTheTableIsReadAfterADeadLetterWithoutAClaim(t *testing.T) {
 		w.SetStoreDown(false)
 		w.Table.Commit("a")
 		w.Until(2 * time.Minute)
-		wantPutBack(w, 1, redrive.Options{})
+		story.WantPutBack(w, 1, redrive.Options{})
 		w.Until(3 * time.Minute)
 		w.WantRequests("a #1 flagged 504")
 		w.WantLogged(1, "found to be done", "id=a", "by=table")
 		w.WantFinished()
+	})
+}
+
+func TestARetryIsNotHiddenBehindJobsThatWaitForTheTable(t *testing.T) {
+	world.Run(t, withTable, func(t *testing.T, w *world.World) {
+		w.Handle(world.AcceptFirst)
+		w.Start("first", world.LongWork, "FORWARD_WORK_CONCURRENCY=2")
+		for _, id := range world.IDs("open", 4) {
+			w.Table.Begin(id)
+			w.Publish(id)
+		}
+		w.Until(15 * time.Minute)
+		w.Publish("fails")
+		job := w.Job("fails", 1)
+		time.Sleep(30 * time.Second)
+		job.WantReport("fail", 204)
+		failed := time.Now()
+		w.WantDuration("the retry", w.AwaitRequest("fails", 2).At.Sub(failed), "0.8s..1s")
 	})
 }

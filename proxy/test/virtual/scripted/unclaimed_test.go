@@ -9,6 +9,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/republish"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -30,7 +31,7 @@ func TestObserveForwardsEverythingAndCountsDuplicates(t *testing.T) {
 func TestObserveLearnsOnlyFromNewlyPublishedMessages(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Publish("redelivered")
-		_, giveBack := takeAsAnotherClient(t, w)
+		_, giveBack := story.TakeAsAnotherClient(t, w)
 		giveBack()
 		w.Publish("plain")
 		for _, from := range []string{"orders.delay", world.Queue} {

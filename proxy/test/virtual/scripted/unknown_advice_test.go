@@ -7,40 +7,16 @@ import (
 
 	"rabbitonce/proxy/status"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
-
-// shownNotice returns the first notice of this name that any queue has, or the zero value.
-func shownNotice(r *world.Replica, name string) status.Notice {
-	_, queues := r.Snapshots()
-	for _, queue := range queues {
-		for _, notice := range queue.Notices() {
-			if notice.Name == name {
-				return notice
-			}
-		}
-	}
-	return status.Notice{}
-}
-
-// serveWithOneWorker lets requests wait in line. Each is worked on, even if its caller has left.
-func serveWithOneWorker(w *world.World, work time.Duration) {
-	freeAt := make(chan time.Duration, 1)
-	freeAt <- 0
-
-	w.Handle(func(world.Request) world.Reply {
-		end := max(<-freeAt, w.Elapsed()) + work
-		freeAt <- end
-		return world.Reply{Delay: end - w.Elapsed()}
-	})
-}
 
 func TestTimeoutsInLineAdviseALowerConcurrency(t *testing.T) {
 	options := world.Options{Environ: []string{world.DefaultPolicy, "QUEUES=a,b,c,d,other", "QUEUE_OTHER_FORWARD_URL=http://other:80/"}}
 
 	start := func(w *world.World, settings ...string) *world.Replica {
 		w.ServeServiceAt("other:80")
-		serveWithOneWorker(w, 5*time.Second)
+		story.ServeWithOneWorker(w, 5*time.Second)
 		for _, queue := range []string{"a", "b", "c", "d"} {
 			for _, id := range world.IDs(queue, 10) {
 				w.PublishTo(queue, world.Message(id))
@@ -53,7 +29,7 @@ func TestTimeoutsInLineAdviseALowerConcurrency(t *testing.T) {
 		r := start(w)
 		w.Until(3 * time.Minute)
 
-		must.Contain(t, shownNotice(r, "dead-letters").Remedy.String(), "up to 16 requests", "4 queues", "lower FORWARD_CONCURRENCY")
+		must.Contain(t, story.ShownNotice(r, "dead-letters").Remedy.String(), "up to 16 requests", "4 queues", "lower FORWARD_CONCURRENCY")
 	})
 
 	world.RunCase(t, "as advised", options, func(_ *testing.T, w *world.World) {
@@ -72,11 +48,11 @@ func TestEveryNoticeOfTimeoutsBeginsWithTheWorkers(t *testing.T) {
 		w.Publish(world.IDs("order", 40)...)
 
 		for _, name := range []string{"hanging", "brake"} {
-			for shownNotice(r, name).Severity < status.SeverityWarning && w.Elapsed() < 10*time.Minute {
+			for story.ShownNotice(r, name).Severity < status.SeverityWarning && w.Elapsed() < 10*time.Minute {
 				time.Sleep(5 * time.Second)
 			}
 
-			remedy := shownNotice(r, name).Remedy
+			remedy := story.ShownNotice(r, name).Remedy
 			must.Contain(t, remedy.String(), "Compare the service's workers", "up to 4 requests")
 			must.Omit(t, remedy.String(), "aise FORWARD_CONCURRENCY", "FORWARD_HEALTH_PATH")
 		}
@@ -95,7 +71,7 @@ func TestARequestThatASilentStoreCutOffAdvisesALongerLease(t *testing.T) {
 		w.SetStoreDown(false)
 
 		w.Until(5 * time.Minute)
-		return shownNotice(r, "dead-letters")
+		return story.ShownNotice(r, "dead-letters")
 	}
 
 	world.RunCase(t, "with a short lease", world.Options{}, func(t *testing.T, w *world.World) {
@@ -145,7 +121,7 @@ func TestTheNoticeOfDeadLettersAdvisesOnTheCauseOfTheirUnknownOutcome(t *testing
 			w.Publish("order")
 			w.Until(time.Hour) // an operator may look much later
 
-			remedy := shownNotice(r, "dead-letters").Remedy
+			remedy := story.ShownNotice(r, "dead-letters").Remedy
 			must.Contain(t, remedy.String(), tc.says, "first check whether the service did the work")
 			must.Omit(t, remedy.String(), tc.not, "forget", "--all", "redrive")
 		})
@@ -159,13 +135,13 @@ func TestTheAdviceOnAnUnknownOutcomeEndsWithItsDeadLetter(t *testing.T) {
 		r := w.Start("first")
 		w.Publish("slow")
 		w.Until(2 * time.Minute)
-		must.Contain(t, shownNotice(r, "dead-letters").Remedy.String(), "FORWARD_TIMEOUT")
+		must.Contain(t, story.ShownNotice(r, "dead-letters").Remedy.String(), "FORWARD_TIMEOUT")
 
 		w.Want("exit code", w.Command("dead-letters", "done", world.Queue, "--id", "slow", "--yes").Code, 0)
 		w.Publish("invalid")
 		w.Until(5 * time.Minute)
 
-		remedy := shownNotice(r, "dead-letters").Remedy
+		remedy := story.ShownNotice(r, "dead-letters").Remedy
 		must.Contain(t, remedy.String(), "rabbitonce console")
 		must.Omit(t, remedy.String(), "FORWARD_TIMEOUT")
 	})
@@ -186,7 +162,7 @@ func TestADeadLetterWithoutAnAnswerNamesItsCause(t *testing.T) {
 		w.Until(3 * time.Minute)
 
 		must.Contain(t, causes(w), "its replica crashed")
-		remedy := shownNotice(r, "dead-letters").Remedy
+		remedy := story.ShownNotice(r, "dead-letters").Remedy
 		must.Contain(t, remedy.String(), "why a replica was killed", "SHUTDOWN_GRACE (65s)")
 		must.Omit(t, remedy.String(), "FORWARD_HEALTH_PATH")
 	})
@@ -198,7 +174,7 @@ func TestADeadLetterWithoutAnAnswerNamesItsCause(t *testing.T) {
 		w.Until(3 * time.Minute)
 
 		must.Contain(t, causes(w), "its job fell silent")
-		must.Contain(t, shownNotice(r, "dead-letters").Remedy.String(), "FORWARD_SILENCE")
+		must.Contain(t, story.ShownNotice(r, "dead-letters").Remedy.String(), "FORWARD_SILENCE")
 	})
 
 	world.RunCase(t, "a duplicate", options, func(t *testing.T, w *world.World) {
@@ -228,7 +204,7 @@ func TestAChosenRetryRaisesNoNoticeOfItsRepeats(t *testing.T) {
 		w.Until(5 * time.Minute)
 
 		w.Want("requests", len(w.Requests()), 3)
-		w.Want("notices", len(noticesOnThePage(r)), 0)
+		w.Want("notices", len(story.NoticesOnThePage(r)), 0)
 	})
 }
 
@@ -256,7 +232,7 @@ func TestThePageNamesTheHealthPathIfABrokenServiceCountsAsUp(t *testing.T) {
 			w.Publish(world.IDs("order", tc.messages)...)
 			w.Until(110 * time.Second)
 
-			notice := shownNotice(r, tc.notice)
+			notice := story.ShownNotice(r, tc.notice)
 			w.Want("the notice", notice.Name, tc.notice)
 			tc.check(t, notice.Remedy.String(), "FORWARD_HEALTH_PATH")
 		})

@@ -7,59 +7,42 @@ import (
 
 	"rabbitonce/proxy/deadletters/redrive"
 	"rabbitonce/proxy/status"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
-
-// wantWaitingLetters checks /status and the gauge, which ask the broker nothing. -1 stands for unknown.
-func wantWaitingLetters(w *world.World, r *world.Replica, want int) {
-	got := -1
-	if n := r.Status().Queues[0].DeadLettersWaiting; n != nil {
-		got = *n
-	}
-	w.Want("waiting at "+w.Elapsed().String(), got, want)
-	r.WantMetric(`rabbitonce_dead_letters_waiting{queue="orders"}`, float64(max(want, 0)))
-}
-
-func noticesOnThePage(r *world.Replica) (all []string) {
-	_, queues := r.PageSnapshots()
-	for _, n := range queues[0].Notices() {
-		all = append(all, n.What+": "+n.Said)
-	}
-	return all
-}
 
 func TestWaitingLettersShowAfterARestartAndUntilTheyAreGone(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Status: 422}))
 		first := w.Start("first")
 		w.Until(time.Hour + time.Second)
-		wantWaitingLetters(w, first, -1)
+		story.WantWaitingLetters(w, first, -1)
 		w.Publish("a", "b")
 		time.Sleep(10 * time.Second)
-		wantWaitingLetters(w, first, 2)
+		story.WantWaitingLetters(w, first, 2)
 		first.Stop()
 
 		second := w.Start("second")
 		time.Sleep(11 * time.Second)
-		wantWaitingLetters(w, second, 2)
-		w.Want("notices", noticesOnThePage(second), []string{"dead letters are waiting: 2 in orders.dead"})
+		story.WantWaitingLetters(w, second, 2)
+		w.Want("notices", story.NoticesOnThePage(second), []string{"dead letters are waiting: 2 in orders.dead"})
 		second.WantAdmin("GET /queues/orders/messages", 200, `"dead_letters_waiting": 2`, "rabbitonce console")
 		second.WantState(status.StateConsuming)
 		w.Want("not ready", second.NotReady(), []string(nil))
 
 		w.SetDown(world.BrokerAddress, true)
 		time.Sleep(5 * time.Minute)
-		wantWaitingLetters(w, second, 2)
+		story.WantWaitingLetters(w, second, 2)
 		w.SetDown(world.BrokerAddress, false)
 		w.Publish("c")
 		time.Sleep(2 * time.Minute)
-		wantWaitingLetters(w, second, 3)
+		story.WantWaitingLetters(w, second, 3)
 		w.WantQueue(world.DeadLetterQueue, 3, 0)
 
 		w.Handle(nil)
-		wantPutBack(w, 3, redrive.Options{})
-		w.Want("notices, although c was dead-lettered just now", noticesOnThePage(second), []string(nil))
-		wantWaitingLetters(w, second, 0)
+		story.WantPutBack(w, 3, redrive.Options{})
+		w.Want("notices, although c was dead-lettered just now", story.NoticesOnThePage(second), []string(nil))
+		story.WantWaitingLetters(w, second, 0)
 	})
 }
 
@@ -68,14 +51,14 @@ func TestWaitingLettersOfAnotherReplicaAreFound(t *testing.T) {
 		watched, unwatched := w.Start("watched"), w.Start("unwatched")
 		w.Until(time.Hour)
 		w.Declare(world.DeadLetterQueue, nil)
-		fillDeadLetterQueue(w, 4)
+		story.FillDeadLetterQueue(w, 4)
 		time.Sleep(time.Minute)
-		w.Want("notices", noticesOnThePage(watched), []string{"dead letters are waiting: 4 in orders.dead"})
+		w.Want("notices", story.NoticesOnThePage(watched), []string{"dead letters are waiting: 4 in orders.dead"})
 		time.Sleep(15 * time.Minute)
-		wantWaitingLetters(w, unwatched, 4)
+		story.WantWaitingLetters(w, unwatched, 4)
 		w.Broker.Delete(world.DeadLetterQueue)
 		time.Sleep(70 * time.Second)
-		wantWaitingLetters(w, unwatched, -1)
+		story.WantWaitingLetters(w, unwatched, -1)
 	})
 }
 

@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"rabbitonce/proxy/test/kit/fakebroker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
 func TestAnInterruptedMoveDoesNotDoubleItsMessage(t *testing.T) {
 	interruptions := map[string]func(*world.Replica){
-		"pause":    func(r *world.Replica) { r.WantAdmin(pauseAndWait, http.StatusOK) },
+		"pause":    func(r *world.Replica) { r.WantAdmin(story.PauseAndWait, http.StatusOK) },
 		"shutdown": func(r *world.Replica) { r.Stop() },
 	}
 	moments := map[string]time.Duration{

@@ -9,6 +9,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -17,12 +18,12 @@ func TestAWaitTakesTheLongestWaitQueueThatIsNotTooLong(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
 		w.Start("first", "RETRY_BACKOFF=30s,2m")
 		for id, seconds := range map[string]int{"6s": 6, "29s": 29, "31s": 31, "2m": 120, "1h": 3600} {
-			w.Script(id, deferredBy(seconds))
+			w.Script(id, story.DeferredBy(seconds))
 			w.Publish(id)
 		}
 		w.Until(5 * time.Second)
 		for queue, want := range map[string][]string{"orders": {"29s", "6s"}, "orders.wait.30s": {"31s"}, "orders.wait.2m": {"1h", "2m"}} {
-			w.Want(queue, slices.Sorted(slices.Values(idsInQueue(w, queue))), want)
+			w.Want(queue, slices.Sorted(slices.Values(story.IDsInQueue(w, queue))), want)
 		}
 	})
 }
@@ -32,15 +33,15 @@ func TestTheOldestWaitThatIsWorthAMoveLeavesHalfThePrefetchFree(t *testing.T) {
 		w.Script("short", world.Reply{Status: 500}, world.Reply{})
 		w.Start("first", "PREFETCH=4", "FORWARD_CONCURRENCY=1", "RETRY_BACKOFF=400ms,10s", "FORWARD_BRAKE_AFTER=0")
 		w.Publish("short")
-		w.Handle(world.Always(deferredBy(4)))
-		w.Script("m-1", deferredBy(9), world.Reply{}) // too short for the step of 10 s
+		w.Handle(world.Always(story.DeferredBy(4)))
+		w.Script("m-1", story.DeferredBy(9), world.Reply{}) // too short for the step of 10 s
 		for i, id := range world.IDs("m", 4) {
 			w.Until([]time.Duration{100, 200, 500, 600}[i] * time.Millisecond)
 			w.Publish(id)
 		}
 		w.Until(4 * time.Second)
-		w.Want("waiting here", idsInQueue(w, world.Queue), []string{"m-2", "m-3"})
-		w.Want("waiting for RETRY_HOLD", slices.Sorted(slices.Values(idsInQueue(w, "orders.wait.5s"))), []string{"m-0", "m-1"})
+		w.Want("waiting here", story.IDsInQueue(w, world.Queue), []string{"m-2", "m-3"})
+		w.Want("waiting for RETRY_HOLD", slices.Sorted(slices.Values(story.IDsInQueue(w, "orders.wait.5s"))), []string{"m-0", "m-1"})
 		w.Handle(nil)
 		w.Until(time.Minute)
 		w.WantSettled()
@@ -65,11 +66,11 @@ func TestMessagesThatWaitHoldUpNoOthers(t *testing.T) {
 
 func TestAMessageThatCannotMoveWaitsOnAndTheStatusSaysWhy(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
-		remove := spoilWaitQueue(w, "orders.wait.5s")
+		remove := story.SpoilWaitQueue(w, "orders.wait.5s")
 		r := w.Start("first", "PREFETCH=4", "FORWARD_CONCURRENCY=1")
 		var want []string
 		for _, id := range []string{"a", "b", "c", "d"} {
-			w.Script(id, deferredBy(4), world.Reply{})
+			w.Script(id, story.DeferredBy(4), world.Reply{})
 			w.Publish(id)
 			time.Sleep(100 * time.Millisecond)
 			want = append(want, id+" #1 503", id+" #2 200 +4s..4.8s")
@@ -81,25 +82,25 @@ func TestAMessageThatCannotMoveWaitsOnAndTheStatusSaysWhy(t *testing.T) {
 		w.WantRequests(want...)
 		r.WantMetric("rabbitonce_wait_queue_publishing_up", 1)
 		remove()
-		w.Handle(world.Always(deferredBy(4)))
+		w.Handle(world.Always(story.DeferredBy(4)))
 		w.Publish("e", "f", "g")
 		time.Sleep(3 * time.Second)
-		r.WantMetric(movedToWaitQueues, 1)
+		r.WantMetric(story.MovedToWaitQueues, 1)
 	})
 }
 
 func TestAMoveThatEndsWithItsSessionIsNoFailureOfTheWaitQueue(t *testing.T) {
-	var confirms confirmDelay
-	world.Run(t, confirms.options(), func(_ *testing.T, w *world.World) {
-		w.Script("moving", deferredBy(3600))
-		w.Script("waiting", deferredBy(20))
+	var confirms story.ConfirmDelay
+	world.Run(t, confirms.Options(), func(_ *testing.T, w *world.World) {
+		w.Script("moving", story.DeferredBy(3600))
+		w.Script("waiting", story.DeferredBy(20))
 		w.Publish("moving", "waiting")
-		confirms.set(time.Hour)
+		confirms.Set(time.Hour)
 		r := w.Start("first")
 		w.Until(3 * time.Second)
 		w.Net.Legs(r.Name, world.BrokerAddress)[0].Cut()
 		time.Sleep(10 * time.Millisecond)
-		r.WantMetric(returnedToTheQueue, 2)
+		r.WantMetric(story.ReturnedToTheQueue, 2)
 		w.WantLogged(0, "waiting", "part=wait queues")
 	})
 }
@@ -118,14 +119,14 @@ func TestAMessageThatCameBackOftenFirstMovesToAWaitQueue(t *testing.T) {
 		"the wait queue is stuck":     {"5s", time.Hour, "a #1 200 @15s"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var confirms confirmDelay
-			world.Run(t, confirms.options(), func(t *testing.T, w *world.World) {
+			var confirms story.ConfirmDelay
+			world.Run(t, confirms.Options(), func(t *testing.T, w *world.World) {
 				w.Publish("a")
 				for range broker.ArrivalLimit {
-					_, giveBack := takeAsAnotherClient(t, w)
+					_, giveBack := story.TakeAsAnotherClient(t, w)
 					giveBack()
 				}
-				confirms.set(c.confirm)
+				confirms.Set(c.confirm)
 				w.Began = time.Now()
 				w.Start("first", "RETRY_HOLD="+c.hold)
 				w.Until(time.Minute)
