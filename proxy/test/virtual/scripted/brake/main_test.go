@@ -1,0 +1,9 @@
+package brake
+
+import (
+	"testing"
+
+	"rabbitonce/proxy/test/kit/story"
+)
+
+func TestMain(m *testing.M) { story.Main(m) }

@@ -1,0 +1,3 @@
+// Package broker tests how a replica deals with RabbitMQ: connections, clusters, policies, limits, expiration, priorities
+// and its own queues.
+package broker

@@ -1,5 +1,0 @@
-//go:build long
-
-package scripted
-
-func init() { isLongRun = true }

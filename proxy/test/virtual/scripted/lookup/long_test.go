@@ -1,0 +1,5 @@
+//go:build long
+
+package lookup
+
+func init() { isLongRun = true }

@@ -1,0 +1,5 @@
+//go:build long
+
+package options
+
+func init() { isLongRun = true }

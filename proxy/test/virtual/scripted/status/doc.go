@@ -1,0 +1,2 @@
+// Package status tests what a replica reports: notices, advice, log lines, metrics and spans.
+package status

@@ -1,0 +1,240 @@
+package status
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"rabbitonce/proxy/status"
+	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
+	"rabbitonce/proxy/test/kit/world"
+)
+
+func TestTimeoutsInLineAdviseALowerConcurrency(t *testing.T) {
+	options := world.Options{Environ: []string{world.DefaultPolicy, "QUEUES=a,b,c,d,other", "QUEUE_OTHER_FORWARD_URL=http://other:80/"}}
+
+	start := func(w *world.World, settings ...string) *world.Replica {
+		w.ServeServiceAt("other:80")
+		story.ServeWithOneWorker(w, 5*time.Second)
+		for _, queue := range []string{"a", "b", "c", "d"} {
+			for _, id := range world.IDs(queue, 10) {
+				w.PublishTo(queue, world.Message(id))
+			}
+		}
+		return w.Start("first", settings...)
+	}
+
+	world.RunCase(t, "by default", options, func(t *testing.T, w *world.World) {
+		r := start(w)
+		w.Until(3 * time.Minute)
+
+		must.Contain(t, story.ShownNotice(r, "dead-letters").Remedy.String(), "up to 16 requests", "4 queues", "lower FORWARD_CONCURRENCY")
+	})
+
+	world.RunCase(t, "as advised", options, func(_ *testing.T, w *world.World) {
+		start(w, "FORWARD_CONCURRENCY=1")
+		w.Until(4 * time.Minute)
+
+		w.Want("requests", len(w.Requests()), 40)
+		w.WantLogged(0, "", "reason=unknown-outcome")
+	})
+}
+
+func TestEveryNoticeOfTimeoutsBeginsWithTheWorkers(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		w.Handle(world.Always(world.Reply{Hang: true}))
+		r := w.Start("first")
+		w.Publish(world.IDs("order", 40)...)
+
+		for _, name := range []string{"hanging", "brake"} {
+			for story.ShownNotice(r, name).Severity < status.SeverityWarning && w.Elapsed() < 10*time.Minute {
+				time.Sleep(5 * time.Second)
+			}
+
+			remedy := story.ShownNotice(r, name).Remedy
+			must.Contain(t, remedy.String(), "Compare the service's workers", "up to 4 requests")
+			must.Omit(t, remedy.String(), "aise FORWARD_CONCURRENCY", "FORWARD_HEALTH_PATH")
+		}
+	})
+}
+
+func TestARequestThatASilentStoreCutOffAdvisesALongerLease(t *testing.T) {
+	play := func(w *world.World, settings ...string) status.Notice {
+		w.Handle(world.Always(world.Reply{Delay: 30 * time.Second}))
+		r := w.Start("first", append(settings, world.DefaultPolicy)...)
+		w.Publish("a", "b", "c", "d")
+
+		w.Until(9 * time.Second)
+		w.SetStoreDown(true)
+		w.Until(29 * time.Second)
+		w.SetStoreDown(false)
+
+		w.Until(5 * time.Minute)
+		return story.ShownNotice(r, "dead-letters")
+	}
+
+	world.RunCase(t, "with a short lease", world.Options{}, func(t *testing.T, w *world.World) {
+		notice := play(w, "DEDUP_LEASE=30s")
+
+		must.Contain(t, w.Logged("the brake is on")[0].String(), "DEDUP_LEASE=65s")
+		must.Contain(t, notice.Remedy.String(), "DEDUP_LEASE=65s", "rolls back")
+		must.Omit(t, notice.Remedy.String(), "FORWARD_CONCURRENCY")
+	})
+
+	world.RunCase(t, "as advised", world.Options{}, func(_ *testing.T, w *world.World) {
+		w.Want("the notice", play(w, "DEDUP_LEASE=65s").What, "")
+		w.WantOnce("a", "b", "c", "d")
+	})
+}
+
+func TestTheNoticeOfDeadLettersAdvisesOnTheCauseOfTheirUnknownOutcome(t *testing.T) {
+	const (
+		workers      = "Compare the service's workers"
+		proxyTimeout = "above FORWARD_TIMEOUT (60s)"
+		ownTimeout   = "set FORWARD_TIMEOUT above"
+		anyAdvice    = "remove the cause"
+	)
+	timeLimit := world.Reply{Delay: 5 * time.Second, Status: http.StatusServiceUnavailable}
+	lateGateway := world.Reply{Delay: 30 * time.Second, Status: http.StatusGatewayTimeout}
+
+	for name, tc := range map[string]struct {
+		settings  []string
+		reply     world.Reply
+		says, not string
+	}{
+		"a timeout":         {nil, world.Reply{Hang: true}, ownTimeout, proxyTimeout},
+		"a lost connection": {nil, world.Reply{Drop: true}, "a restart without a drain", workers},
+		"a late 504":        {nil, lateGateway, workers, ownTimeout},
+		"a late 503":        {nil, timeLimit, "a time limit of its own", workers},
+		"a listed status": {
+			[]string{"FORWARD_STATUS_UNKNOWN=499-599"},
+			world.Reply{Status: http.StatusInternalServerError},
+			"why its answer does not confirm", proxyTimeout,
+		},
+		"after the last resend": {[]string{"FORWARD_ON_UNKNOWN=retry", "FORWARD_UNKNOWN_MAX=1"}, lateGateway, proxyTimeout, ownTimeout},
+		"a rejection":           {nil, world.Reply{Status: http.StatusUnprocessableEntity}, "rabbitonce console", anyAdvice},
+	} {
+		world.RunCase(t, name, world.Options{Environ: []string{world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
+			w.Script("order", tc.reply)
+			r := w.Start("first", tc.settings...)
+			w.Publish("order")
+			w.Until(time.Hour) // an operator may look much later
+
+			remedy := story.ShownNotice(r, "dead-letters").Remedy
+			must.Contain(t, remedy.String(), tc.says, "first check whether the service did the work")
+			must.Omit(t, remedy.String(), tc.not, "forget", "--all", "redrive")
+		})
+	}
+}
+
+func TestTheAdviceOnAnUnknownOutcomeEndsWithItsDeadLetter(t *testing.T) {
+	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy, world.SharedStore}}, func(t *testing.T, w *world.World) {
+		w.Script("slow", world.Reply{Hang: true})
+		w.Script("invalid", world.Reply{Status: http.StatusUnprocessableEntity})
+		r := w.Start("first")
+		w.Publish("slow")
+		w.Until(2 * time.Minute)
+		must.Contain(t, story.ShownNotice(r, "dead-letters").Remedy.String(), "FORWARD_TIMEOUT")
+
+		w.Want("exit code", w.Command("dead-letters", "done", world.Queue, "--id", "slow", "--yes").Code, 0)
+		w.Publish("invalid")
+		w.Until(5 * time.Minute)
+
+		remedy := story.ShownNotice(r, "dead-letters").Remedy
+		must.Contain(t, remedy.String(), "rabbitonce console")
+		must.Omit(t, remedy.String(), "FORWARD_TIMEOUT")
+	})
+}
+
+func TestADeadLetterWithoutAnAnswerNamesItsCause(t *testing.T) {
+	options := world.Options{Environ: []string{world.DefaultPolicy, world.SharedStore}}
+	causes := func(w *world.World) string { return w.Command("dead-letters", world.Queue).Stdout }
+
+	world.RunCase(t, "a crash", options, func(t *testing.T, w *world.World) {
+		w.Script("order", world.Reply{Hang: true})
+		killed := w.Start("killed")
+		w.Publish("order")
+		w.AwaitRequest("order", 1)
+		killed.Kill()
+
+		r := w.Start("second")
+		w.Until(3 * time.Minute)
+
+		must.Contain(t, causes(w), "its replica crashed")
+		remedy := story.ShownNotice(r, "dead-letters").Remedy
+		must.Contain(t, remedy.String(), "why a replica was killed", "SHUTDOWN_GRACE (65s)")
+		must.Omit(t, remedy.String(), "FORWARD_HEALTH_PATH")
+	})
+
+	world.RunCase(t, "a silent job", options, func(t *testing.T, w *world.World) {
+		w.Handle(world.AcceptFirst)
+		r := w.Start("first", "FORWARD_WORK_MAX=1h", "FORWARD_SILENCE=10s")
+		w.Publish("order")
+		w.Until(3 * time.Minute)
+
+		must.Contain(t, causes(w), "its job fell silent")
+		must.Contain(t, story.ShownNotice(r, "dead-letters").Remedy.String(), "FORWARD_SILENCE")
+	})
+
+	world.RunCase(t, "a duplicate", options, func(t *testing.T, w *world.World) {
+		w.Script("order", world.Reply{Drop: true})
+		w.Start("first")
+		w.Publish("order")
+		w.Until(2 * time.Minute)
+		must.Contain(t, causes(w), "the connection closed without a complete answer")
+
+		w.Command("dead-letters", "discard", world.Queue, "--all", "--yes") // beside it, the duplicate would count as a copy
+		w.Publish("order")
+		w.Until(3 * time.Minute)
+
+		must.Contain(t, causes(w), "an earlier request with this ID has an unknown outcome")
+	})
+}
+
+func TestAChosenRetryRaisesNoNoticeOfItsRepeats(t *testing.T) {
+	world.Run(t, world.Options{Environ: []string{"FORWARD_ON_UNKNOWN=retry"}}, func(_ *testing.T, w *world.World) {
+		w.Script("order", world.Reply{Hang: true}, world.Reply{Drop: true}, world.Reply{})
+		killed := w.Start("killed")
+		w.Publish("order")
+		w.AwaitRequest("order", 1)
+		killed.Kill()
+
+		r := w.Start("second")
+		w.Until(5 * time.Minute)
+
+		w.Want("requests", len(w.Requests()), 3)
+		w.Want("notices", len(story.NoticesOnThePage(r)), 0)
+	})
+}
+
+func TestThePageNamesTheHealthPathIfABrokenServiceCountsAsUp(t *testing.T) {
+	hangUp := world.Reply{Drop: true}
+	unavailable := world.Reply{Status: http.StatusServiceUnavailable}
+
+	for name, tc := range map[string]struct {
+		settings []string
+		reply    world.Reply
+		messages int
+		notice   string
+		check    func(testing.TB, string, ...string)
+	}{
+		"a balancer hangs up": {nil, hangUp, 2, "waiting", must.Contain},
+		"on a busy queue":     {nil, hangUp, 30, "brake", must.Contain},
+		"by default":          {[]string{world.DefaultPolicy}, hangUp, 2, "dead-letters", must.Contain},
+		"only 503":            {nil, unavailable, 2, "waiting", must.Contain},
+		"it is set":           {[]string{"FORWARD_HEALTH_PATH=/health"}, unavailable, 2, "waiting", must.Omit},
+		"a rate limit":        {nil, world.Reply{Status: http.StatusTooManyRequests}, 2, "waiting", must.Omit},
+	} {
+		world.RunCase(t, name, world.Options{Environ: tc.settings}, func(t *testing.T, w *world.World) {
+			w.Handle(world.Always(tc.reply))
+			r := w.Start("first")
+			w.Publish(world.IDs("order", tc.messages)...)
+			w.Until(110 * time.Second)
+
+			notice := story.ShownNotice(r, tc.notice)
+			w.Want("the notice", notice.Name, tc.notice)
+			tc.check(t, notice.Remedy.String(), "FORWARD_HEALTH_PATH")
+		})
+	}
+}
