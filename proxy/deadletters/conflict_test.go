@@ -45,7 +45,7 @@ func TestEditAsksForAResendOfACorrectedMessage(t *testing.T) {
 
 // One copy was rejected before the other event took its ID, and one is a conflict. The other event's unknown outcome concerns neither.
 func TestCopiesOfAnOvertakenEventGetOneNewID(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.RetryUnknown), func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Status: 422}, world.Reply{Drop: true}, world.Reply{Status: 200})
 		w.Start("replica")
 		publishInTurn(w, message("a", "paid"), message("a", "shipped"), message("a", "paid"))

@@ -74,7 +74,7 @@ func TestRetryGivesTheCautionsOfRedrive(t *testing.T) {
 
 func TestAMessageThatWasJustRejectedIsProcessedWhenPutBack(t *testing.T) {
 	options := world.Options{
-		Environ:   []string{"DEADLETTER_MODE=reject", "FORWARD_BRAKE_AFTER=0"},
+		Environ:   []string{"DEADLETTER_MODE=reject", world.RetryUnknown, "FORWARD_BRAKE_AFTER=0"},
 		Arguments: amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed"},
 	}
 

@@ -39,8 +39,10 @@ func declareTeamQueue(w *world.World, arguments amqp.Table) {
 
 // diedIn returns a message that the broker has dead-lettered from a queue.
 func diedIn(queue, reason, id string) amqp.Publishing {
+	diedAt := time.Date(1999, time.December, 31, 23, 0, 0, 0, time.UTC) // an hour before virtual time begins
+
 	m := world.Message(id)
-	m.Headers = amqp.Table{"x-death": []any{amqp.Table{"queue": queue, "reason": reason, "time": time.Unix(1000, 0)}}}
+	m.Headers = amqp.Table{"x-death": []any{amqp.Table{"queue": queue, "reason": reason, "time": diedAt}}}
 	return m
 }
 
@@ -51,7 +53,7 @@ func readTeamQueue(w *world.World, environ []string, args ...string) world.Resul
 func TestLookingKeepsWhereMessagesGo(t *testing.T) {
 	const hour = int64(time.Hour / time.Millisecond)
 	const exchange, ttl = "x-dead-letter-exchange", "x-message-ttl"
-	api, rejecting := []string{withAPI}, []string{"DEADLETTER_MODE=reject"}
+	api, rejecting := []string{withAPI}, []string{"DEADLETTER_MODE=reject", world.RetryUnknown}
 	rejectingWithAPI := slices.Concat(api, rejecting)
 	const needsAPI, hasLimit = "can read policies, the commands see", "only while the queue has a delivery limit"
 

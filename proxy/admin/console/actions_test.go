@@ -70,7 +70,7 @@ func TestALongActionShowsProgressAndCanBeCancelled(t *testing.T) {
 }
 
 func TestAnUnknownOutcomeIsNotCorrectedButMarkedAsDone(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Drop: true})
 		w.Start("first")
 		w.Publish("a")
@@ -110,7 +110,7 @@ func TestAConflictIsSentUnderANewIDAfterAConfirmation(t *testing.T) {
 }
 
 func TestAMissingBindingIsNamedBeforeSendingBack(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{"DEADLETTER_MODE=reject"}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: []string{"DEADLETTER_MODE=reject", world.RetryUnknown}}, func(t *testing.T, w *world.World) {
 		const remedy = `with the routing key "orders"`
 		addDeadLetters(w, "rejected", "a")
 		v := visitFrom(t, w, world.DeadLetterQueue)
@@ -167,7 +167,7 @@ func TestADeadLetterThatTheSearchDidNotFindIsCorrectedAfterAConfirmation(t *test
 }
 
 func TestAnActionNamesWhatAnotherOperatorHasHandled(t *testing.T) {
-	world.Run(t, defaultPolicy, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Start("replica")
 		loseAnswers(w, "K-1", "K-2")
 		v := visit(t, w)

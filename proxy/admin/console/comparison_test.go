@@ -19,8 +19,6 @@ import (
 	"rabbitonce/proxy/test/kit/world"
 )
 
-var defaultPolicy = world.Options{Environ: []string{world.DefaultPolicy}}
-
 func orderBody(number string) []byte { return fmt.Appendf(nil, `{"number":%q}`, number) }
 
 // loseAnswers publishes orders whose first request gets no answer. The message ID of K-1 is "of-K-1".
@@ -78,7 +76,7 @@ const (
 )
 
 func TestAComparisonSettlesOnlyWhatTheQueryHasCovered(t *testing.T) {
-	world.Run(t, defaultPolicy, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Start("replica")
 		loseAnswers(w, "K-1", "K-10", "K-2")
 		w.Script("young", world.Reply{Drop: true})
@@ -114,7 +112,7 @@ func TestAComparisonSettlesOnlyWhatTheQueryHasCovered(t *testing.T) {
 }
 
 func TestAComparisonLeavesOutWhatAValueCannotProve(t *testing.T) {
-	world.Run(t, defaultPolicy, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		for id, number := range map[string]string{"a": "K-1", "b": "K-2", "c": "K-3", "d": "K-3", "e": "K-4", "f": "K-4", "g": "K-5"} {
 			addUnknown(w, id, "", orderBody(number))
 		}
@@ -129,7 +127,7 @@ func TestAComparisonLeavesOutWhatAValueCannotProve(t *testing.T) {
 }
 
 func TestAComparisonTakesOneKindOfEventAtATime(t *testing.T) {
-	world.Run(t, defaultPolicy, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		addUnknown(w, "a", "order.created", orderBody("K-1"))
 		addUnknown(w, "b", "order.created", orderBody("K-2"))
 		addUnknown(w, "c", "order.paid", orderBody("K-1"))
@@ -145,7 +143,7 @@ func TestAComparisonTakesOneKindOfEventAtATime(t *testing.T) {
 }
 
 func TestAPastedListThatProvesNothingSelectsNothing(t *testing.T) {
-	world.Run(t, defaultPolicy, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		addUnknown(w, "a", "", orderBody("K-1"))
 		addUnknown(w, "b", "", orderBody("K-2"))
 		v := visit(t, w)
@@ -182,7 +180,7 @@ func TestAComparisonKeepsTheOrderOfAnOrderedQueue(t *testing.T) {
 }
 
 func TestAWrongDoneIsUndoneByTheShownCommand(t *testing.T) {
-	world.Run(t, defaultPolicy, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Start("replica")
 		loseAnswers(w, "K-1", "K-2")
 		v := visit(t, w)

@@ -17,7 +17,7 @@ func (r response) labelled(label string) string {
 }
 
 func TestUnknownOutcomesAreDecidedFromOneList(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Script("saved", world.Reply{Drop: true})
 		w.Script("lost", world.Reply{Drop: true}, world.Reply{})
 		w.Start("first")
@@ -47,7 +47,7 @@ func TestUnknownOutcomesAreDecidedFromOneList(t *testing.T) {
 }
 
 func TestRetryAllLeavesOutWhatMayBeDoneAndLeadsToIt(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy, "DEDUP_RETENTION=48h"}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: []string{"DEDUP_RETENTION=48h"}}, func(t *testing.T, w *world.World) {
 		addDeadLetters(w, "rejected", "old")
 		addDeadLetters(w, "unknown-outcome", "unknown-1")
 		time.Sleep(48 * time.Hour)
@@ -99,7 +99,7 @@ func TestAGroupWhoseWorkMayBeDoneLeadsToItsList(t *testing.T) {
 		"conflict":        {"Decide", "Discard"},
 		"conflict-sent":   {"Decide", "Discard"},
 	} {
-		world.RunCase(t, reason, world.Options{Environ: []string{world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
+		world.RunCase(t, reason, world.Options{}, func(t *testing.T, w *world.World) {
 			addDeadLetters(w, reason, "a")
 			page := visit(t, w).open(ordersPage)
 
@@ -113,7 +113,7 @@ func TestAGroupWhoseWorkMayBeDoneLeadsToItsList(t *testing.T) {
 }
 
 func TestAServiceThatSkipsRepeatsCanHaveAllUnknownOutcomesRetried(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{"FORWARD_ON_UNKNOWN=retry"}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: []string{world.RetryUnknown}}, func(t *testing.T, w *world.World) {
 		addDeadLetters(w, "unknown-outcome", "a", "b")
 		v := visit(t, w)
 
@@ -138,7 +138,7 @@ func TestAListShowsAndDiscardsWhatHasSucceededSince(t *testing.T) {
 }
 
 func TestAnUnknownOutcomeThatHasSucceededSinceNeedsNoDecision(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		addDeadLetters(w, "unknown-outcome", "resent", "open")
 		w.Start("first")
 		w.Publish("resent")

@@ -12,7 +12,7 @@ import (
 func TestNoPageIsGreenWhileRetriedMessagesStillWait(t *testing.T) {
 	const green = `<div class="top"><span class="mark ok"`
 
-	options := world.Options{Environ: []string{world.DefaultPolicy, "FORWARD_STATUS_FAIL=500", "RETRY_BACKOFF=10m"}}
+	options := world.Options{Environ: []string{"FORWARD_STATUS_FAIL=500", "RETRY_BACKOFF=10m"}}
 
 	world.Run(t, options, func(t *testing.T, w *world.World) {
 		ids := world.IDs("a", 8)

@@ -50,7 +50,10 @@ func TestALongQueueIsReadOnceForItsGroups(t *testing.T) {
 }
 
 func TestSeveralQueues(t *testing.T) {
-	settings := []string{"QUEUES=orders,mails,legacy", "DEADLETTER_QUEUE=orders.dead", "QUEUE_LEGACY_DEADLETTER_MODE=reject"}
+	settings := []string{
+		"QUEUES=orders,mails,legacy", "DEADLETTER_QUEUE=orders.dead",
+		"QUEUE_LEGACY_DEADLETTER_MODE=reject", "QUEUE_LEGACY_" + world.RetryUnknown,
+	}
 	world.Run(t, world.Options{Environ: settings}, func(t *testing.T, w *world.World) {
 		addDeadLetters(w, "rejected", "order-1", "order-2")
 		w.Start("first")

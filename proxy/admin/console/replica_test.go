@@ -13,7 +13,7 @@ import (
 )
 
 func TestACorrectionBehindTheBrakeIsSaidToBeInTheQueue(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Status: http.StatusUnprocessableEntity}))
 		w.Start("replica")
 		addDeadLetters(w, "rejected", "wrong")

@@ -10,7 +10,7 @@ import (
 )
 
 func TestTheFirstPageCountsRetriesAndBringsThemForward(t *testing.T) {
-	options := world.Options{Environ: []string{"RETRY_BACKOFF=10m"}}
+	options := world.Options{Environ: []string{"RETRY_BACKOFF=10m", world.Fails500}}
 
 	world.Run(t, options, func(t *testing.T, w *world.World) {
 		v := visit(t, w)

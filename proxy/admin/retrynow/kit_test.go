@@ -14,7 +14,7 @@ import (
 )
 
 // longWaits makes the first retry wait as long as the last does by default, and keeps the brake out of the way.
-var longWaits = []string{"RETRY_BACKOFF=10m", "FORWARD_BRAKE_AFTER=0"}
+var longWaits = []string{"RETRY_BACKOFF=10m", "FORWARD_BRAKE_AFTER=0", world.Fails500}
 
 const longWaitQueue = world.Queue + ".wait.10m"
 

@@ -29,7 +29,7 @@ func TestWhichWaitsEnd(t *testing.T) {
 
 	for place, settings := range places {
 		for _, c := range cases {
-			world.RunCase(t, c.name+" "+place, withLongWaits(settings...), func(t *testing.T, w *world.World) {
+			world.RunCase(t, c.name+" "+place, withLongWaits(settings...).With(world.RetryUnknown), func(t *testing.T, w *world.World) {
 				w.Start("replica")
 				w.Script("a", append(c.replies, succeeded)...)
 				w.Publish("a")
@@ -56,7 +56,7 @@ func TestWhichWaitsEnd(t *testing.T) {
 }
 
 func TestAnOrderedQueueKeepsItsOrder(t *testing.T) {
-	world.Run(t, withLongWaits("ORDERING=queue"), func(t *testing.T, w *world.World) {
+	world.Run(t, withLongWaits("ORDERING=queue", world.RetryUnknown), func(t *testing.T, w *world.World) {
 		w.Start("replica")
 		failOnce(w, "a")
 		w.Publish("b", "c")

@@ -81,9 +81,9 @@ func ListOutcomes(w *world.World, others ...string) {
 	HandleBatches(w, func(entries []BatchEntry) world.Reply { return Listed(entries, others...) })
 }
 
-// BatchOptions has one slot, so that one filler makes messages wait.
+// BatchOptions has one slot, so that one filler makes messages wait. Batches refuse the default policy.
 func BatchOptions(settings ...string) world.Options {
-	return world.Options{Environ: append([]string{"FORWARD_BATCH=10", "FORWARD_CONCURRENCY=1"}, settings...)}
+	return world.Options{Environ: append([]string{"FORWARD_BATCH=10", "FORWARD_CONCURRENCY=1", world.RetryUnknown}, settings...)}
 }
 
 // RunBatches runs a test with a replica that has had a success. It begins at 10 s.

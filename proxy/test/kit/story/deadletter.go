@@ -3,9 +3,11 @@ package story
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/deadletters/letter"
 	"rabbitonce/proxy/deadletters/redrive"
 	"rabbitonce/proxy/test/kit/fakebroker"
@@ -24,16 +26,22 @@ func FirstDeadLetterHeaders(w *world.World) string {
 	return fmt.Sprint(w.Broker.Messages(world.DeadLetterQueue)[0].Headers)
 }
 
+// JustRejected returns the headers of a new dead letter of a queue. By default, a bulk retry leaves out one that is old, or
+// has no time.
+func JustRejected(queue string) amqp.Table {
+	return amqp.Table{
+		"x-rabbitonce-queue":   queue,
+		"x-rabbitonce-reason":  "rejected",
+		"x-rabbitonce-dead-at": republish.FormatTime(time.Now()),
+	}
+}
+
 // FillDeadLetterQueue publishes n dead letters of the default queue, and returns their IDs.
 func FillDeadLetterQueue(w *world.World, n int) []string {
 	all := world.IDs("a", n)
 	for _, id := range all {
 		m := world.Message(id)
-		m.Headers = amqp.Table{
-			"x-rabbitonce-queue":   world.Queue,
-			"x-rabbitonce-reason":  "rejected",
-			"x-rabbitonce-dead-at": "1999-01-02T03:04:05Z",
-		}
+		m.Headers = JustRejected(world.Queue)
 		w.PublishTo(world.DeadLetterQueue, m)
 	}
 	return all

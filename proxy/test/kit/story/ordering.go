@@ -16,6 +16,7 @@ func OrderedBy(ordering string, arguments amqp.Table) world.Options {
 	return world.Options{Arguments: arguments, Environ: []string{
 		"ORDERING=" + ordering, "FORWARD_TIMEOUT=5s", "DEDUP_LEASE=5s", "RETRY_BACKOFF=1s", "RETRY_HOLD=200ms",
 		"PREFETCH=12", "FORWARD_BRAKE_AFTER=0",
+		world.RetryUnknown, // ORDERING refuses the default
 	}}
 }
 

@@ -5,7 +5,7 @@
 //
 //	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 //		w.Script("a", world.Reply{Status: 500}, world.Reply{Status: 400})
-//		w.Start("first", "RETRY_BACKOFF=10s")
+//		w.Start("first", "RETRY_BACKOFF=10s", world.Fails500)
 //		w.Publish("a")
 //		time.Sleep(time.Minute)
 //		w.WantRequests("a #1 500 @0s", "a #2 400 +8s..10s")
@@ -16,6 +16,10 @@
 // Settings are environment variables, as for the program. The end of the test stops everything, and the bubble finds goroutines
 // that are left. A test that fails prints the requests and the end of the log. Tests run in parallel, unless they
 // call [RunSerially].
+//
+// A world sets no FORWARD_ON_UNKNOWN, so a 500, a timeout or a crash makes a dead letter, as it does for users. A test that
+// only needs a failed attempt says [Fails500]. [RetryUnknown] is for a test of repeats, and for the options that refuse the
+// default: ORDERING, FORWARD_BATCH and DEADLETTER_MODE=reject.
 //
 // # Commands
 //

@@ -51,6 +51,12 @@ type Options struct {
 	Log     func(replica string) *slog.Logger  // nil: World.Logs has all lines from LOG_LEVEL
 }
 
+// With returns the options with further settings, which override theirs.
+func (o Options) With(settings ...string) Options {
+	o.Environ = slices.Concat(o.Environ, settings)
+	return o
+}
+
 // World is the surroundings of the replicas. Its methods are safe for concurrent use.
 type World struct {
 	Broker *fakebroker.Broker
@@ -131,8 +137,11 @@ func New(t *testing.T, options Options) *World {
 	return w
 }
 
-// DefaultPolicy is the setting that leaves FORWARD_ON_UNKNOWN unset. Without it, a world has the policy retry.
-const DefaultPolicy = "FORWARD_ON_UNKNOWN="
+// RetryUnknown is the setting for a service that skips repeats.
+const RetryUnknown = "FORWARD_ON_UNKNOWN=retry"
+
+// Fails500 is the setting for a service that has saved nothing when it answers 500, so that the message is retried.
+const Fails500 = "FORWARD_STATUS_FAIL=500"
 
 // SeekManagement is the setting that leaves RABBITMQ_MANAGEMENT_URL unset. Without it or an address, a world reads no policies.
 const SeekManagement = "RABBITMQ_MANAGEMENT_URL="
@@ -142,7 +151,7 @@ const SeekManagement = "RABBITMQ_MANAGEMENT_URL="
 func (w *World) environ(moreDefaults, settings []string) []string {
 	defaults := []string{
 		"RABBITMQ_URL=amqp://guest:guest@" + BrokerAddress + "/", "QUEUES=" + Queue, "DEDUP_STORE=memory",
-		"FORWARD_URL=http://" + ServiceAddress + "/messages", "FORWARD_ON_UNKNOWN=retry", "RABBITMQ_MANAGEMENT_URL=none",
+		"FORWARD_URL=http://" + ServiceAddress + "/messages", "RABBITMQ_MANAGEMENT_URL=none",
 	}
 	byName := map[string]string{}
 	for _, setting := range slices.Concat(defaults, moreDefaults, w.options.Environ, settings) {

@@ -22,7 +22,7 @@ var (
 	classicSingleActive = amqp.Table{"x-single-active-consumer": true, "x-queue-type": "classic"}
 
 	oneSlot  = []string{"FORWARD_CONCURRENCY=1"}
-	ordered  = []string{"ORDERING=queue"}
+	ordered  = []string{"ORDERING=queue", world.RetryUnknown}
 	lowRate  = []string{"FORWARD_RATE=0.05"}
 	longJobs = []string{"FORWARD_WORK_MAX=30m", "FORWARD_SILENCE=25m"}
 
@@ -71,11 +71,11 @@ var backlogSituations = []situation{
 		play: load{first: 3, length: stallLimit}.beside(world.Hangs), raises: notMoving, within: stallLimit,
 	},
 	{
-		name: "requests keep timing out", replicas: 1,
+		name: "requests keep timing out", replicas: 1, settings: retriesUnknown,
 		play: load{reply: world.Reply{Hang: true}, first: 100, length: stallLimit}.play, raises: notMoving, within: stallLimit,
 	},
 	{
-		name: "long requests keep timing out", replicas: 1, settings: []string{"FORWARD_TIMEOUT=3m", "FORWARD_BRAKE_AFTER=0"},
+		name: "long requests keep timing out", replicas: 1, settings: []string{"FORWARD_TIMEOUT=3m", "FORWARD_BRAKE_AFTER=0", world.RetryUnknown},
 		play: load{reply: world.Reply{Hang: true}, first: 100, length: 20 * time.Minute}.play, raises: notMoving, within: 20 * time.Minute,
 	},
 	{
@@ -87,7 +87,8 @@ var backlogSituations = []situation{
 	{name: "one bad message on an ordered queue", replicas: 1, settings: ordered, play: badHead, raises: []string{workLate}, never: critical},
 	{
 		name: "one bad message with long pauses on an ordered queue", replicas: 2, arguments: singleActive,
-		settings: []string{"ORDERING=queue", "RETRY_BACKOFF=270s"}, play: badHead, raises: []string{workLate}, never: critical,
+		settings: []string{"ORDERING=queue", "RETRY_BACKOFF=270s", world.RetryUnknown},
+		play:     badHead, raises: []string{workLate}, never: critical,
 	},
 
 	{name: "an import that is published slowly", replicas: 1, settings: oneSlot, play: slowImport, never: critical, ends: true},

@@ -56,6 +56,12 @@ var (
 	unavailable = world.Reply{Status: http.StatusServiceUnavailable, Delay: 20 * time.Millisecond}
 )
 
+// The settings under which the failures of a situation are retried, and do not become dead letters at once.
+var (
+	retries500     = []string{world.Fails500}
+	retriesUnknown = []string{world.RetryUnknown}
+)
+
 var situations = []situation{
 	{name: "a rate limit", replicas: 1, play: rateLimit, never: critical, ends: true},
 	{
@@ -63,7 +69,7 @@ var situations = []situation{
 		raises: []string{nothingSucceeds, workLate, mostRequestsFail}, ends: true,
 	},
 	{
-		name: "500 to all", replicas: 1, play: outage(serverError, 12*time.Minute, 500*time.Millisecond),
+		name: "500 to all", replicas: 1, settings: retries500, play: outage(serverError, 12*time.Minute, 500*time.Millisecond),
 		raises: []string{nothingSucceeds, workLate, mostRequestsFail}, ends: true,
 	},
 	{name: "422 to all", replicas: 2, play: rejectAll(1, 500*time.Millisecond), raises: []string{brakeOn}, lasts: true},
@@ -71,20 +77,26 @@ var situations = []situation{
 	{name: "422 to all of a few bursts", replicas: 1, play: rejectAll(100, 4*time.Minute), raises: []string{brakeOn}},
 	{name: "422 to all from the start", replicas: 1, play: rejectFromTheStart, raises: []string{brakeOn}, lasts: true},
 	{
-		name: "every tenth hangs", replicas: 1, play: partialOutage(world.Reply{Hang: true}, 1, 10),
+		name: "every tenth hangs", replicas: 1, settings: retriesUnknown, play: partialOutage(world.Reply{Hang: true}, 1, 10),
 		raises: []string{unknownOutcomes, workLate}, never: critical,
 	},
 	{
-		name: "every tenth fails after 30 s", replicas: 1,
+		name: "every tenth fails after 30 s", replicas: 1, settings: retries500,
 		play:   partialOutage(world.Reply{Status: http.StatusInternalServerError, Delay: 30 * time.Second}, 1, 10),
 		raises: []string{workLate}, never: critical,
 	},
 	{
-		name: "three of four fail", replicas: 2, play: partialOutage(serverError, 3, 4),
+		name: "three of four fail", replicas: 2, settings: retries500, play: partialOutage(serverError, 3, 4),
 		raises: []string{mostRequestsFail, workLate}, never: critical,
 	},
-	{name: "one bad message after a start", replicas: 1, play: oneBadMessage, raises: []string{workLate}, never: critical, ends: true},
-	{name: "eight bad messages on a quiet queue", replicas: 1, play: eightBadMessages, raises: []string{workLate}, never: critical},
+	{
+		name: "one bad message after a start", replicas: 1, settings: retries500, play: oneBadMessage,
+		raises: []string{workLate}, never: critical, ends: true,
+	},
+	{
+		name: "eight bad messages on a quiet queue", replicas: 1, settings: retries500, play: eightBadMessages,
+		raises: []string{workLate}, never: critical,
+	},
 }
 
 // rateLimit accepts ten messages a second, and answers the rest 429 without Retry-After.

@@ -77,14 +77,14 @@ var soundSetups = []situation{
 }
 
 // Without the management API, an ordered queue warns at its start that its delivery limit is unchecked.
-var orderedWithAPI = []string{"ORDERING=queue", "FORWARD_ON_UNKNOWN=retry", "RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress}
+var orderedWithAPI = []string{"ORDERING=queue", world.RetryUnknown, "RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress}
 
 var longTimeout = []string{"FORWARD_TIMEOUT=10m"}
 
 func TestSoundSetupsGetNoWarningAnywhere(t *testing.T) {
 	setups := slices.Concat(soundSetups, soundReplicas, soundRetries)
 	for i := range setups {
-		setups[i].settings = append([]string{world.DefaultPolicy, world.SeekManagement}, setups[i].settings...)
+		setups[i].settings = append([]string{world.SeekManagement}, setups[i].settings...)
 		setups[i].sound = true
 		setups[i].never = anyAlert
 	}

@@ -163,7 +163,7 @@ func TestClearingTheDeadLettersOfACrashByWhatIsPrinted(t *testing.T) {
 }
 
 func TestThePrintedOptionsSendNoUnknownOutcomeThatCameLater(t *testing.T) {
-	options := world.Options{Environ: []string{world.DefaultPolicy, "FORWARD_BRAKE_AFTER=0"}}
+	options := world.Options{Environ: []string{"FORWARD_BRAKE_AFTER=0"}}
 	world.Run(t, options, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Drop: true}))
 		w.Start("first")
@@ -188,7 +188,7 @@ func TestThePrintedOptionsSendNoUnknownOutcomeThatCameLater(t *testing.T) {
 }
 
 func TestWithoutASharedStoreFinishedWorkIsDiscarded(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy, "DEDUP_STORE=memory"}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: []string{"DEDUP_STORE=memory"}}, func(t *testing.T, w *world.World) {
 		w.Script("order", world.Reply{Drop: true})
 		w.Start("first")
 		w.Publish("order")

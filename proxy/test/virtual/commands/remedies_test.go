@@ -41,7 +41,7 @@ func TestTheSummaryOfRedriveNamesTheSettingsFile(t *testing.T) {
 		must.Succeed(t, os.WriteFile(file, []byte("LOG_LEVEL=info\n"), 0o600))
 
 		dead := world.Message("order-1")
-		dead.Headers = amqp.Table{"x-death": []any{amqp.Table{"queue": world.Queue, "reason": "rejected"}}}
+		dead.Headers = amqp.Table{"x-death": []any{amqp.Table{"queue": world.Queue, "reason": "rejected", "time": time.Now()}}}
 		w.Declare(world.DeadLetterQueue, nil)
 		w.PublishTo(world.DeadLetterQueue, dead)
 

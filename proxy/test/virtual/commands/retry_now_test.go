@@ -22,7 +22,7 @@ func failFirstAttempts(term *terminal, ids ...string) {
 }
 
 func TestRetryNow(t *testing.T) {
-	settings := append([]string{"FORWARD_ON_UNKNOWN=retry"}, tenMinuteWaits...) // so that an unknown outcome waits too
+	settings := append([]string{world.RetryUnknown}, tenMinuteWaits...) // so that an unknown outcome waits too
 
 	record(t, "retry_now", world.Options{Environ: settings}, func(term *terminal) {
 		term.note("No replica runs, and nothing has failed.")

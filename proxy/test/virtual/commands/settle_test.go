@@ -31,7 +31,7 @@ type shop struct {
 }
 
 // The brake would hold back most of a hundred unknown outcomes.
-var shopOptions = world.Options{Environ: []string{world.SharedStore, world.DefaultPolicy, "FORWARD_BRAKE_AFTER=0"}}
+var shopOptions = world.Options{Environ: []string{world.SharedStore, "FORWARD_BRAKE_AFTER=0"}}
 
 func newShop(term *terminal) *shop {
 	s := &shop{terminal: term, folder: term.tempDir()}

@@ -43,7 +43,7 @@ type mask struct {
 // record runs a story in a world with these settings, and compares its transcript with testdata/NAME.txt.
 func record(t *testing.T, name string, options world.Options, story func(*terminal)) {
 	t.Helper()
-	options.Environ = append([]string{world.SharedStore, world.DefaultPolicy}, options.Environ...)
+	options.Environ = append([]string{world.SharedStore}, options.Environ...)
 
 	var term *terminal
 	world.Run(t, options, func(t *testing.T, w *world.World) {

@@ -20,9 +20,7 @@ const safeMinimumPage = "docs/2-adopt/unchanged-application.md"
 // safeMinimum returns those settings of the page's first example that judge an answer.
 func safeMinimum(t *testing.T) []string {
 	example := strings.Split(doctest.Read(t, safeMinimumPage), "```")[1]
-	judging := regexp.MustCompile(`(?m)^FORWARD_(HEALTH|STATUS|ON)_.*`).FindAllString(example, -1)
-
-	return append([]string{world.DefaultPolicy}, judging...)
+	return regexp.MustCompile(`(?m)^FORWARD_(HEALTH|STATUS|ON)_.*`).FindAllString(example, -1)
 }
 
 // statusesIn returns the statuses and ranges that a text names, one by one and in order.

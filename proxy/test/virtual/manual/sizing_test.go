@@ -116,11 +116,11 @@ func TestTheSizingExampleHasUnknownOutcomesOnlyWithoutItsSettings(t *testing.T) 
 		repeats     bool
 	}{
 		"the defaults":       {deadLetters: true},
-		"retry":              {settings: []string{"FORWARD_ON_UNKNOWN=retry"}, repeats: true},
+		"retry":              {settings: []string{world.RetryUnknown}, repeats: true},
 		"the shown settings": {settings: exampleSettings(t, sizingPage, "## Settings that avoid repeats")},
 	} {
 		// A prefetch of 4 spreads so few messages over both replicas.
-		environ := append([]string{"QUEUES=" + strings.Join(queues, ","), "PREFETCH=4", world.DefaultPolicy}, c.settings...)
+		environ := append([]string{"QUEUES=" + strings.Join(queues, ","), "PREFETCH=4"}, c.settings...)
 
 		world.RunCase(t, name, world.Options{Environ: environ}, func(_ *testing.T, w *world.World) {
 			shop := openShop(w, 9, 50*time.Second, 0)
@@ -159,6 +159,7 @@ func TestEachTimeoutForALongLockPreventsADoubleBooking(t *testing.T) {
 	rows := regexp.MustCompile("`(\\d+s)` \\|\n").FindAllStringSubmatch(doctest.Section(t, sizingPage, "### Long locks"), -1)
 	must.Equal(t, "rows with a timeout", 3, len(rows))
 	withTimeLimit, withSearch, withNeither := rows[0][1], rows[1][1], rows[2][1]
+	retry := []string{world.RetryUnknown}
 
 	for name, c := range map[string]struct {
 		timeout   string
@@ -166,13 +167,13 @@ func TestEachTimeoutForALongLockPreventsADoubleBooking(t *testing.T) {
 		settings  []string
 		repeats   bool
 	}{
-		"a time limit":                     {timeout: withTimeLimit, timeLimit: 90 * time.Second},
+		"a time limit":                     {timeout: withTimeLimit, timeLimit: 90 * time.Second, settings: retry},
 		"a time limit and a search":        {timeout: withTimeLimit, timeLimit: 90 * time.Second, settings: searchingForTheMark},
 		"a search":                         {timeout: withSearch, settings: searchingForTheMark},
-		"neither":                          {timeout: withNeither},
-		"neither, by default":              {timeout: withNeither, settings: []string{world.DefaultPolicy}},
+		"neither":                          {timeout: withNeither, settings: retry},
+		"neither, by default":              {timeout: withNeither},
 		"a time limit that stops nothing":  {timeout: withTimeLimit, settings: searchingForTheMark, repeats: true},
-		"the search's timeout, without it": {timeout: withSearch, repeats: true},
+		"the search's timeout, without it": {timeout: withSearch, settings: retry, repeats: true},
 	} {
 		environ := append([]string{"FORWARD_TIMEOUT=" + c.timeout}, c.settings...)
 

@@ -89,7 +89,6 @@ func (s *schedule) drawAppSettings(r *rand.Rand) {
 // setAppPolicy leaves deadletter and its lease to the defaults, unless ORDERING demands a choice.
 func (s *schedule) setAppPolicy() {
 	if s.policy == judge.DeadLetter && s.app.ordering == "none" {
-		s.environ = append(s.environ, world.DefaultPolicy)
 		s.lease = defaultLease(s.timeout)
 		return
 	}

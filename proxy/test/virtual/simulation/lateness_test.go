@@ -101,7 +101,8 @@ type latenessRun struct {
 
 func newLatenessRun(t *testing.T, replicas int, hasTraffic bool) *latenessRun {
 	silent := func(string) *slog.Logger { return slog.New(slog.DiscardHandler) }
-	r := &latenessRun{World: world.New(t, world.Options{Log: silent}), hasTraffic: hasTraffic, dueAt: map[string]time.Time{}}
+	options := world.Options{Log: silent, Environ: []string{world.Fails500}}
+	r := &latenessRun{World: world.New(t, options), hasTraffic: hasTraffic, dueAt: map[string]time.Time{}}
 	r.Declare(world.Queue, nil)
 	r.Handle(r.answer)
 

@@ -38,16 +38,28 @@ var troubles = []trouble{invalidRun, missingIDs, brokenConnections, brokenReleas
 
 func (t trouble) compared() string { return "messages compared under " + string(t) }
 
-// mode is how rabbitonce is set up. Apart from it, all settings have their defaults. The last three come with retry.
+// mode is how rabbitonce is set up. Apart from it, all settings have their defaults.
 type mode string
 
 const (
-	withDefaults mode = world.DefaultPolicy
-	withRetry    mode = "FORWARD_ON_UNKNOWN=retry"
+	withDefaults mode = ""
+	withRetry    mode = world.RetryUnknown
 	withOrdering mode = byCustomer
 	withBatches  mode = "FORWARD_BATCH=10"
 	observing    mode = "DEDUP_MODE=observe"
 )
+
+// settings adds retry to the last three modes, of which ORDERING and batches refuse the default.
+func (m mode) settings() []string {
+	switch m {
+	case withDefaults:
+		return nil
+	case withRetry:
+		return []string{world.RetryUnknown}
+	default:
+		return []string{string(m), world.RetryUnknown}
+	}
+}
 
 // limitSource says how the queue gets its limits.
 type limitSource string
@@ -115,7 +127,7 @@ func drawComparison(seed uint64) *schedule {
 	slices.SortStableFunc(c.messages, func(a, b plannedMessage) int { return cmp.Compare(a.at, b.at) })
 
 	s := &schedule{seed: seed, replicas: pick(r, 1, 1, 2), comparison: c}
-	s.environ = append(s.environ, string(c.mode))
+	s.environ = c.mode.settings()
 	if c.queue.source == byPolicy {
 		s.set("RABBITMQ_MANAGEMENT_URL", "http://"+world.ManagementAddress)
 	}
@@ -221,5 +233,5 @@ func (c *comparison) lastEvent() time.Duration {
 
 func (c *comparison) String() string {
 	return fmt.Sprintf("%s: %d bad of %d, flaw %q, first at %v, from %v until %v, restart at %v; %s; queue %+v",
-		c.trouble, c.bad, len(c.messages), c.flaw, c.messages[0].at, c.from, c.until, c.restartAt, c.mode, c.queue)
+		c.trouble, c.bad, len(c.messages), c.flaw, c.messages[0].at, c.from, c.until, c.restartAt, c.mode.settings(), c.queue)
 }

@@ -29,7 +29,7 @@ type pressure struct {
 // runPressure runs a subtest with one replica and with two. The replicas have had a success.
 func runPressure(t *testing.T, name string, test func(*pressure), settings ...string) {
 	for _, replicas := range []int{1, 2} {
-		runDay(t, name, replicas, world.Options{Environ: settings}, func(d *day) {
+		runDay(t, name, replicas, world.Options{Environ: append([]string{world.Fails500}, settings...)}, func(d *day) {
 			d.deploy()
 			d.warmUp()
 			test(&pressure{day: d, began: time.Now()})

@@ -184,7 +184,7 @@ func TestPressureOfWorkThatIsStillRunning(t *testing.T) {
 		p.Want("FORWARD_RATE is advised", p.advisesARate(), false)
 
 		p.wantDoneWithin(p.began, work+time.Minute)
-	})
+	}, world.RetryUnknown) // only a service with an inbox answers 409 for work in progress
 }
 
 // A Retry-After counts for an hour at most, so each task is deferred once an hour. Whenever they have returned, another

@@ -141,7 +141,9 @@ func (c teamCase) run(t *testing.T, stage string, test func(*team)) {
 	options := world.Options{
 		NoQueue: true,
 		Broker:  fakebroker.Options{Version: c.version},
-		Environ: []string{"RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress, "RETRY_BACKOFF=30s", "RETRY_MAX_ATTEMPTS=2"},
+		Environ: []string{
+			"RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress, world.Fails500, "RETRY_BACKOFF=30s", "RETRY_MAX_ATTEMPTS=2",
+		},
 	}
 	t.Run(stage, func(t *testing.T) {
 		world.RunSerially(t, options, func(t *testing.T, w *world.World) {
@@ -155,7 +157,7 @@ func (c teamCase) run(t *testing.T, stage string, test func(*team)) {
 func (team *team) setUp() {
 	team.Handle(world.Always(world.Reply{Status: 500}))
 	if team.ending.rejects {
-		team.settings = []string{"DEADLETTER_MODE=reject"}
+		team.settings = []string{"DEADLETTER_MODE=reject", world.RetryUnknown}
 	}
 
 	source := definition{"dead-letter-exchange": team.topology.exchange}

@@ -183,6 +183,8 @@ func (s *scenario) environ() []string {
 	environ := []string{
 		"RETRY_BACKOFF=1s," + longBackoff.String(), "RETRY_MAX_ATTEMPTS=3", "FORWARD_BRAKE_AFTER=0", "FORWARD_TIMEOUT=10s", "DEDUP_LEASE=10s",
 	}
+	environ = append(environ, world.RetryUnknown) // only a repeat lets every message that a crash cuts off end as its fate says
+
 	for setting, on := range map[string]bool{
 		"RABBITMQ_DECLARE=true": s.source == "declared", "ORDERING=queue": s.ordered, "DEADLETTER_MODE=reject": s.rejects,
 		"RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress: s.management,

@@ -147,7 +147,6 @@ func defaultLease(timeout time.Duration) time.Duration {
 // setPolicy names no policy for deadletter, which is the default.
 func (s *schedule) setPolicy() {
 	if s.policy == judge.DeadLetter {
-		s.environ = append(s.environ, world.DefaultPolicy)
 		return
 	}
 

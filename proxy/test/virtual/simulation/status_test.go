@@ -59,7 +59,7 @@ func TestTheStatusNamesATrueCause(t *testing.T) {
 
 	testseed.Check(t, func(draw *rapid.T) {
 		settings := oneOf(draw, "settings",
-			"", "ORDERING=queue", "FORWARD_WORK_MAX=1h", "DEDUP_ON_STORE_DOWN=forward",
+			"", "ORDERING=queue "+world.RetryUnknown, "FORWARD_WORK_MAX=1h", "DEDUP_ON_STORE_DOWN=forward",
 			"FORWARD_ON_UNKNOWN=table "+world.TableURL)
 
 		// Each change is made twice, so that every obstacle ends.

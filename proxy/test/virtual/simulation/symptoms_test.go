@@ -18,7 +18,7 @@ const (
 
 var (
 	serverError = world.Reply{Status: 500}
-	noBrake     = world.Options{Environ: []string{"FORWARD_BRAKE_AFTER=0"}}
+	noBrake     = world.Options{Environ: []string{"FORWARD_BRAKE_AFTER=0", world.Fails500}}
 )
 
 func wantLateness(w *world.World, r *world.Replica, want string) {
@@ -175,8 +175,10 @@ func TestOnlyWaitQueuesInUseAreCounted(t *testing.T) {
 }
 
 func TestLatenessIsSeenWithEveryFeature(t *testing.T) {
-	for _, setting := range []string{"FORWARD_BATCH=10", world.LongWork, "ORDERING=queue", "DEDUP_MODE=observe"} {
-		options := world.Options{Environ: []string{setting}, Arguments: map[string]any{"x-single-active-consumer": true}}
+	const retry = " " + world.RetryUnknown
+
+	for _, setting := range []string{"FORWARD_BATCH=10" + retry, world.LongWork, "ORDERING=queue" + retry, "DEDUP_MODE=observe"} {
+		options := world.Options{Environ: strings.Fields(setting), Arguments: map[string]any{"x-single-active-consumer": true}}
 
 		world.RunCase(t, setting, options, func(_ *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Reply{Status: 429}))

@@ -22,7 +22,7 @@ func TestBrokenFromTheStart(t *testing.T) {
 		random := randomFor(t, f)
 		for _, replicas := range sample(random, 1, 2) {
 			for _, retries := range sample(random, 0, 30) {
-				runDay(t, fmt.Sprintf("%s with %d last attempts due", f, retries), replicas, world.Options{}, func(d *day) {
+				runDay(t, fmt.Sprintf("%s with %d last attempts due", f, retries), replicas, retrying("500", f), func(d *day) {
 					d.failWith(everyMessage("500"))
 					d.meetBad(retries, fromZero)
 					d.failWith(everyMessage(f))
@@ -47,7 +47,7 @@ func TestBrokenForTwoHours(t *testing.T) {
 
 	for _, good := range traffics {
 		for _, how := range sample(random, atStart, afterSuccess) {
-			runDay(t, fmt.Sprintf("%v %s", good, how), 1, world.Options{}, func(d *day) {
+			runDay(t, fmt.Sprintf("%v %s", good, how), 1, retrying("500"), func(d *day) {
 				d.meetBad(0, how)
 				d.failWith(everyMessage("500"))
 
@@ -79,7 +79,7 @@ func TestBrokenUnderLimits(t *testing.T) {
 		options := world.Options{
 			Broker:    fakebroker.Options{Version: cmp.Or(c.version, "4.3.6")},
 			Arguments: c.arguments,
-			Environ:   strings.Fields(c.settings),
+			Environ:   append(strings.Fields(c.settings), world.Fails500),
 		}
 		for _, replicas := range sample(randomFor(t, name), 1, 2) {
 			runDay(t, name, replicas, options, func(d *day) {
@@ -112,7 +112,7 @@ func TestBrokenQueueWithATTLKeepsHeldRetriesUnacked(t *testing.T) {
 
 	runDay(t, "unknown outcomes", 1, options, func(d *day) {
 		d.failWith(everyMessage(breaks))
-		d.deploy("RETRY_HOLD=5m") // only the brake could move a retry
+		d.deploy(world.RetryUnknown, "RETRY_HOLD=5m") // only the brake could move a retry
 		d.publish("good", 4)
 
 		for range 24 {
@@ -125,7 +125,7 @@ func TestBrokenQueueWithATTLKeepsHeldRetriesUnacked(t *testing.T) {
 // Passing over messages must not try more of them, and must lose none.
 func TestBrokenReleaseThatLeavesABacklogInDoubt(t *testing.T) {
 	for _, replicas := range sample(randomFor(t), 1, 2) {
-		runDay(t, "504 from the start", replicas, world.Options{Environ: []string{world.DefaultPolicy}}, func(d *day) {
+		runDay(t, "504 from the start", replicas, world.Options{}, func(d *day) {
 			d.failWith(everyMessage("504"))
 			d.publish("good", 200)
 			d.deploy()

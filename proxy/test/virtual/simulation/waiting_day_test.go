@@ -29,6 +29,26 @@ const (
 	byCustomer       = "ORDERING=key:header:customer"
 )
 
+// retried returns the setting, if one is needed, under which a message with this flaw is sent again.
+func (f flaw) retried() []string {
+	switch f {
+	case "500", lacksID:
+		return []string{world.Fails500}
+	case "200", "409", "502", "504", hangs, breaks, crashes:
+		return []string{world.RetryUnknown}
+	default:
+		return nil
+	}
+}
+
+// retrying returns a world that sends messages with these flaws again.
+func retrying(flaws ...flaw) (options world.Options) {
+	for _, f := range flaws {
+		options.Environ = append(options.Environ, f.retried()...)
+	}
+	return options
+}
+
 // day is a queue with good and bad messages, whose broker and store are healthy. It checks that no finished message is
 // sent again, and that order holds.
 type day struct {
@@ -53,6 +73,7 @@ func runDay(t *testing.T, name string, replicas int, options world.Options, test
 	ordered := slices.Contains(options.Environ, byCustomer)
 	if ordered {
 		options.Arguments = amqp.Table{"x-single-active-consumer": true}
+		options.Environ = append([]string{world.RetryUnknown}, options.Environ...) // ORDERING refuses the default
 	}
 
 	world.RunCase(t, fmt.Sprintf("%s, replicas %d", name, replicas), quietly(options), func(t *testing.T, w *world.World) {

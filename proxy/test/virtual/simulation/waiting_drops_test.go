@@ -48,7 +48,7 @@ func TestBrokenReleaseUnderATTL(t *testing.T) {
 			runDay(t, c.ttl.String(), replicas, withTTL(c.ttl), func(d *day) {
 				d.failWith(everyMessage("504"))
 				d.publish("good", 100)
-				d.deploy(world.DefaultPolicy)
+				d.deploy()
 
 				d.Until(c.letsGoAt - 5*time.Second)
 				d.wantLetGo("")
@@ -74,7 +74,7 @@ func TestBrokenReleaseUnderATTLKeepsItsRetriesHeld(t *testing.T) {
 	runDay(t, "broken connections", 1, withTTL(2*time.Minute), func(d *day) {
 		d.failWith(everyMessage(breaks))
 		d.publish("good", 40)
-		d.deploy()
+		d.deploy(world.RetryUnknown)
 
 		d.Until(4 * time.Minute)
 		d.wantLetGo("expiry")
@@ -218,7 +218,7 @@ func TestBrakeCountsAPauseTowardsTheTTL(t *testing.T) {
 
 func TestBrakeOpensAllSlotsBeforeATTLEnds(t *testing.T) {
 	options := withTTL(2 * time.Minute)
-	options.Environ = []string{"FORWARD_CONCURRENCY=32"}
+	options.Environ = []string{"FORWARD_CONCURRENCY=32", world.Fails500}
 
 	runDay(t, "slow failures at a start", 1, options, func(d *day) {
 		d.Handle(func(r world.Request) world.Reply {
@@ -237,7 +237,7 @@ func TestBrakeOpensAllSlotsBeforeATTLEnds(t *testing.T) {
 
 func TestBrakeHoldsMessagesThatDoNotExpireAfterOneThatDoes(t *testing.T) {
 	runDay(t, "an expiration of a second", 1, world.Options{}, func(d *day) {
-		d.deploy(world.DefaultPolicy)
+		d.deploy()
 		shortLived := d.newMessage("good")
 		shortLived.Expiration = "1000"
 		d.PublishTo(world.Queue, shortLived)
@@ -298,7 +298,7 @@ func TestBrokenReplicasDoNotRelyOnEachOther(t *testing.T) {
 func TestBrokenReleaseIsBrakedAgainAfterOneShortLivedMessage(t *testing.T) {
 	runDay(t, "an expiration of ten seconds", 1, world.Options{}, func(d *day) {
 		d.failWith(everyMessage("504"))
-		d.deploy(world.DefaultPolicy)
+		d.deploy()
 
 		shortLived := d.newMessage("good")
 		shortLived.Expiration = strconv.Itoa(10_000)

@@ -39,12 +39,19 @@ type guess struct {
 
 // run calls mislead, which starts the replicas, and then checks the waiting property.
 func (g guess) run(t *testing.T, mislead func(*day)) {
-	options := world.Options{Environ: strings.Fields(g.settings)}
+	for _, policy := range sample(randomFor(t, g.name), withDefaults, withRetry) {
+		g.runUnder(t, policy, mislead)
+	}
+}
+
+// runUnder has this policy, unless the settings name another.
+func (g guess) runUnder(t *testing.T, policy mode, mislead func(*day)) {
+	options := world.Options{Environ: append(policy.settings(), strings.Fields(g.settings)...)}
 
 	random := randomFor(t, g)
 	for _, replicas := range sample(random, 1, 2) {
 		for _, good := range sample(random, backlog, traffic{count: 8, gap: 10 * time.Second}) {
-			runDay(t, fmt.Sprintf("%s, %v", g.name, good), replicas, options, func(d *day) {
+			runDay(t, fmt.Sprintf("%s, %v %s", g.name, good, policy), replicas, options, func(d *day) {
 				mislead(d)
 				d.publishGood(good)
 				d.wantWaitsWithin(g.bound)
@@ -137,7 +144,7 @@ func TestWaitingBehindDoubtedLookups(t *testing.T) {
 }
 
 func TestWaitingAfterBatchesShrink(t *testing.T) {
-	guess{"100 fail", "FORWARD_BATCH=20", promptly}.run(t, func(d *day) {
+	guess{"100 fail", "FORWARD_BATCH=20 " + world.RetryUnknown, promptly}.run(t, func(d *day) {
 		d.failWith(badMessages("500"))
 		d.Handle(d.answerEachEntry)
 		d.meetBad(100, afterSuccess)

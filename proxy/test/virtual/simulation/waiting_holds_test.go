@@ -59,7 +59,8 @@ func TestBrokenServiceThatHasWorkedIsHeld(t *testing.T) {
 	// The brake comes on at the 20th failure, and lets two more messages try in its first minute. The three other worker
 	// slots may have begun a request by then.
 	const untilBraked, trials, inFlight = 20, 2, 3
-	const unknownIsDead = "FORWARD_ON_UNKNOWN=deadletter"
+	const oneAttempt = "RETRY_MAX_ATTEMPTS=1 " + world.Fails500
+	const doubts400 = "FORWARD_STATUS_REJECT=422 FORWARD_STATUS_UNKNOWN=400,504 " + world.RetryUnknown
 
 	for name, c := range map[string]struct {
 		settings    string
@@ -68,10 +69,10 @@ func TestBrokenServiceThatHasWorkedIsHeld(t *testing.T) {
 		deadLetters int  // fewer than these
 	}{
 		"a 400 that is not":       {flaw: "400", settings: "FORWARD_STATUS_REJECT=422", deadLetters: 1},
-		"a 400 that may have run": {flaw: "400", settings: "FORWARD_STATUS_REJECT=422 FORWARD_STATUS_UNKNOWN=400,504", deadLetters: 1},
-		"504":                     {flaw: "504", settings: unknownIsDead, deadLetters: untilBraked + trials + inFlight + 1},
-		"504, one at a time":      {flaw: "504", settings: unknownIsDead + " FORWARD_CONCURRENCY=1", deadLetters: untilBraked + trials + 1},
-		"500, with one attempt":   {flaw: "500", settings: "RETRY_MAX_ATTEMPTS=1", deadLetters: untilBraked + trials + inFlight + 1},
+		"a 400 that may have run": {flaw: "400", settings: doubts400, deadLetters: 1},
+		"504":                     {flaw: "504", deadLetters: untilBraked + trials + inFlight + 1},
+		"504, one at a time":      {flaw: "504", settings: "FORWARD_CONCURRENCY=1", deadLetters: untilBraked + trials + 1},
+		"500, with one attempt":   {flaw: "500", settings: oneAttempt, deadLetters: untilBraked + trials + inFlight + 1},
 		"422 after one 504":       {flaw: "422", first: "504", deadLetters: afterLongPauses},
 		"422 under ORDERING":      {flaw: "422", settings: byCustomer, deadLetters: afterShortPauses},
 		"no ID under ORDERING":    {flaw: lacksID, settings: byCustomer, deadLetters: afterShortPauses},
@@ -98,6 +99,7 @@ func TestBrokenServiceThatHasWorkedIsHeld(t *testing.T) {
 
 func TestWhereDeadLettersMayNotBeKeptRejectionsPassOnlyAfterASuccess(t *testing.T) {
 	const rejects = "DEADLETTER_MODE=reject"
+	const policy = world.RetryUnknown // that mode refuses the default
 	const readsPolicies = "RABBITMQ_MANAGEMENT_URL=http://guest:guest@" + world.ManagementAddress
 	rejectsTo := amqp.Table{"x-dead-letter-exchange": droppedExchange}
 
@@ -111,10 +113,10 @@ func TestWhereDeadLettersMayNotBeKeptRejectionsPassOnlyAfterASuccess(t *testing.
 		"a length limit":   {settings: []string{readsPolicies}, limits: definition{"max-length": int64(100_000)}},
 		"a TTL of 30 days": {settings: []string{readsPolicies}, limits: definition{"message-ttl": int64(2_592_000_000)}, letGo: "invalid"},
 		"no limit":         {settings: []string{readsPolicies}, letGo: "invalid"},
-		"an unknown route": {settings: []string{rejects, "RABBITMQ_MANAGEMENT_URL=off"}, arguments: rejectsTo},
-		"a known route":    {settings: []string{rejects, readsPolicies}, arguments: rejectsTo, letGo: "invalid"},
+		"an unknown route": {settings: []string{rejects, policy, "RABBITMQ_MANAGEMENT_URL=off"}, arguments: rejectsTo},
+		"a known route":    {settings: []string{rejects, policy, readsPolicies}, arguments: rejectsTo, letGo: "invalid"},
 		"a known route, under a TTL": {
-			settings: []string{rejects, readsPolicies}, arguments: rejectsTo, limits: definition{"message-ttl": int64(3_600_000)},
+			settings: []string{rejects, policy, readsPolicies}, arguments: rejectsTo, limits: definition{"message-ttl": int64(3_600_000)},
 		},
 	} {
 		for _, how := range []arrival{afterDrain, afterSuccess} {

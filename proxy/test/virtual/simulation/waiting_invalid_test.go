@@ -41,7 +41,7 @@ func TestWaitingBehindInvalidMessagesBesideAPlainConsumer(t *testing.T) {
 			plan.plan(random, "warm", 6, 3*time.Second, 100*time.Millisecond)
 			plan.plan(random, "bad", bad, 10*time.Second, 0)
 			plan.plan(random, "good", 20, 10*time.Second, 0)
-			s := &schedule{replicas: replicas, environ: strings.Fields(string(c.mode)), comparison: plan}
+			s := &schedule{replicas: replicas, environ: c.mode.settings(), comparison: plan}
 
 			inBubble(t, fmt.Sprintf("%s, replicas %d", c.name, replicas), func(t *testing.T) {
 				plain := newSide(t, s, false)

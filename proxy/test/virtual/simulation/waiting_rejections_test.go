@@ -40,8 +40,8 @@ func plainWaitBehind(t *testing.T, bad, replicas int) time.Duration {
 }
 
 // newDayUnder returns a day that can follow a plain consumer's in the same bubble.
-func newDayUnder(t *testing.T, policy string, replicas int) *day {
-	w := world.New(t, quietly(world.Options{Environ: []string{policy}}))
+func newDayUnder(t *testing.T, policy mode, replicas int) *day {
+	w := world.New(t, quietly(world.Options{Environ: policy.settings()}))
 	w.Declare(world.Queue, amqp.Table{"x-queue-type": "quorum"})
 
 	const ordered = false
@@ -86,7 +86,7 @@ func TestWaitingBehindRejectionsBesideAPlainConsumer(t *testing.T) {
 		random := randomFor(t, how)
 		for _, f := range sample(random, "422", "415", conflicts, lacksID) {
 			for _, replicas := range sample(random, 1, 3) {
-				for _, policy := range sample(random, world.DefaultPolicy, "FORWARD_ON_UNKNOWN=retry") {
+				for _, policy := range sample(random, withDefaults, withRetry) {
 					inBubble(t, fmt.Sprintf("%s %s, %s, replicas %d", f, how, policy, replicas), func(t *testing.T) {
 						bound := plainWaitBehind(t, bad, replicas) + mostLater
 						if how != afterSuccess {
@@ -120,8 +120,8 @@ func TestWaitingBehindRetriedDeadLettersAfterARestart(t *testing.T) {
 
 		random := randomFor(t, f)
 		for _, replicas := range sample(random, 1, 3) {
-			for _, policy := range sample(random, world.DefaultPolicy, "FORWARD_ON_UNKNOWN=retry") {
-				runDay(t, fmt.Sprint(f, ", ", policy), replicas, world.Options{Environ: []string{policy}}, func(d *day) {
+			for _, policy := range sample(random, withDefaults, withRetry) {
+				runDay(t, fmt.Sprint(f, ", ", policy), replicas, world.Options{Environ: policy.settings()}, func(d *day) {
 					d.complain = func(string, ...any) {} // of each retry
 					d.meetRejected(bad, f, afterSuccess)
 					time.Sleep(time.Minute)
@@ -150,7 +150,7 @@ func TestWaitingInsideARunOfRejectionsLastsForTheWholeRun(t *testing.T) {
 	inBubble(t, "at a start", func(t *testing.T) {
 		bound := longestHold + plainWaitBehind(t, bad, 1) + mostLater
 
-		d := newDayUnder(t, world.DefaultPolicy, 1)
+		d := newDayUnder(t, withDefaults, 1)
 		d.failWith(badMessages("422"))
 		d.publish("bad", 10)
 		d.publish("good", 1)
@@ -165,7 +165,7 @@ func TestBrokenReleaseIsHeldForFiveMinutes(t *testing.T) {
 	const good = 300
 
 	for _, how := range rows([]arrival{atStart, afterDrain}) {
-		runDay(t, string(how), 1, world.Options{Environ: []string{world.DefaultPolicy}}, func(d *day) {
+		runDay(t, string(how), 1, world.Options{}, func(d *day) {
 			d.meetRejected(good, "422", how)
 
 			time.Sleep(longestHold - 5*time.Second)
@@ -191,7 +191,7 @@ func TestBrokenReleaseIsHeldForFiveMinutes(t *testing.T) {
 }
 
 func TestBrokenBatchesPassWhateverRejectsThem(t *testing.T) {
-	settings := []string{string(withBatches), "FORWARD_STATUS_DONE=201", "FORWARD_STATUS_REJECT=200,400,422"}
+	settings := append(withBatches.settings(), "FORWARD_STATUS_DONE=201", "FORWARD_STATUS_REJECT=200,400,422")
 
 	for name, rejection := range map[string]world.Reply{
 		"Delivery-Action":      {Status: http.StatusCreated, Header: http.Header{"Delivery-Action": {"reject"}}},

@@ -6,6 +6,7 @@ import (
 	"hash/fnv"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -110,11 +111,20 @@ type waitCase struct {
 }
 
 func (c waitCase) run(t *testing.T) {
+	for _, policy := range sample(randomFor(t, c, "policy"), withDefaults, withRetry) {
+		c.runUnder(t, policy)
+	}
+}
+
+// runUnder has this policy, unless the flaw or the settings need another.
+func (c waitCase) runUnder(t *testing.T, policy mode) {
 	random := randomFor(t, c)
 	for _, replicas := range sample(random, 1, 2) {
 		for _, good := range sample(random, steady, quiet, backlog) {
-			name := fmt.Sprintf("%d x %s %s %s, %v", c.bad, c.flaw, c.arrival, c.settings, good)
-			runDay(t, name, replicas, world.Options{Environ: strings.Fields(c.settings)}, func(d *day) {
+			settings := slices.Concat(policy.settings(), c.flaw.retried(), strings.Fields(c.settings))
+			name := fmt.Sprintf("%d x %s %s %s, %v", c.bad, c.flaw, c.arrival, settings, good)
+
+			runDay(t, name, replicas, world.Options{Environ: settings}, func(d *day) {
 				d.failWith(badMessages(c.flaw))
 				d.meetBad(c.bad, c.arrival)
 				d.publishGood(good)
@@ -164,7 +174,7 @@ func TestWaitingBehindCostlyFailures(t *testing.T) {
 
 func TestWaitingBesideMessagesThatCrashTheService(t *testing.T) {
 	for _, bad := range sample(randomFor(t), 7, 30) {
-		runDay(t, fmt.Sprint(bad), 1, world.Options{}, func(d *day) {
+		runDay(t, fmt.Sprint(bad), 1, retrying(crashes), func(d *day) {
 			d.failWith(badMessages(crashes))
 			d.meetBad(bad, afterSuccess)
 			d.publishGood(steady)
@@ -215,7 +225,7 @@ func TestWaitingAmongPoisonRetries(t *testing.T) {
 		random := randomFor(t, c.name)
 		for _, replicas := range sample(random, 1, 2) {
 			for _, bad := range sample(random, 30, 300) {
-				runDay(t, fmt.Sprintf("%s among %d", c.name, bad), replicas, world.Options{}, func(d *day) {
+				runDay(t, fmt.Sprintf("%s among %d", c.name, bad), replicas, retrying(append(c.flaws, "500")...), func(d *day) {
 					d.failWith(func(r world.Request) flaw {
 						if strings.HasPrefix(r.ID, "good") && r.Earlier < len(c.flaws) {
 							return c.flaws[r.Earlier]
@@ -237,7 +247,7 @@ func TestWaitingAmongPoisonRetries(t *testing.T) {
 }
 
 func TestWaitingAsTheServiceAsked(t *testing.T) {
-	runDay(t, "after three failures", 1, world.Options{}, func(d *day) {
+	runDay(t, "after three failures", 1, retrying("500"), func(d *day) {
 		failure := world.Reply{Status: http.StatusInternalServerError}
 		deferral := world.Reply{Status: http.StatusTooManyRequests, Header: http.Header{"Retry-After": {"300"}}}
 		d.Script("late", failure, failure, failure, deferral, world.Reply{})
@@ -257,7 +267,7 @@ func TestWaitingAsTheServiceAsked(t *testing.T) {
 
 func TestWaitingBesideABrokenReplica(t *testing.T) {
 	for _, good := range sample(randomFor(t), steady, quiet, backlog) {
-		runDay(t, good.String(), 2, world.Options{}, func(d *day) {
+		runDay(t, good.String(), 2, retrying("500"), func(d *day) {
 			d.deploy()
 			d.warmUp()
 			d.failWith(func(r world.Request) flaw {
@@ -281,7 +291,7 @@ func TestWaitingBesideABrokenReplica(t *testing.T) {
 
 // The replica that met the bad messages has left the queue to the other, which now stops.
 func TestWaitingAfterTheLastWorkingReplicaStops(t *testing.T) {
-	runDay(t, "a braked one remains", 1, world.Options{}, func(d *day) {
+	runDay(t, "a braked one remains", 1, retrying("500"), func(d *day) {
 		d.failWith(badMessages("500"))
 		d.meetBad(3, atStart)
 		time.Sleep(5 * time.Minute)

@@ -23,7 +23,7 @@ func TestBrokenServiceWithUnknownOutcomesIsHeldForAsLongAsItFails(t *testing.T) 
 		{hangs, atStart, 8, 16},
 	}) {
 		for _, replicas := range sample(randomFor(t, c), 1, 3) {
-			runDay(t, fmt.Sprint(c.flaw, " ", c.arrival), replicas, world.Options{Environ: []string{world.DefaultPolicy}}, func(d *day) {
+			runDay(t, fmt.Sprint(c.flaw, " ", c.arrival), replicas, world.Options{}, func(d *day) {
 				d.failWith(badMessages(c.flaw))
 				d.meetBad(300, c.arrival)
 

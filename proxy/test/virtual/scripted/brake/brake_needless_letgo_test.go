@@ -40,7 +40,7 @@ func TestTheBrakeForgetsAShortExpirationAmongLongOnes(t *testing.T) {
 		}
 		const fiveSeconds, oneDay = "5000", "86400000"
 
-		w.Start("first", world.DefaultPolicy)
+		w.Start("first")
 		time.Sleep(time.Second)
 		publish(fiveSeconds, "short")
 		publish(oneDay, world.IDs("good", 20)...)

@@ -13,7 +13,7 @@ import (
 )
 
 func TestABrakedReplicaLeavesItsMessagesToAHealthyOne(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World) {
 		repair := story.BreakServiceOf(w, "broken")
 		broken := w.Start("broken")
 		healthy := w.Start("healthy")
@@ -47,7 +47,7 @@ func TestABrakedReplicaLeavesItsMessagesToAHealthyOne(t *testing.T) {
 }
 
 func TestABrakedReplicaYieldsBeforeTheNextMessageArrives(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World) {
 		story.BreakServiceOf(w, "broken")
 		broken := w.Start("broken", "FORWARD_BRAKE_AFTER=3")
 		w.Publish("first")
@@ -62,7 +62,7 @@ func TestABrakedReplicaYieldsBeforeTheNextMessageArrives(t *testing.T) {
 }
 
 func TestAnIdleBrakedReplicaDoesNotYieldToAnotherProgram(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World) {
 		w.Script("poison", world.Reply{Status: http.StatusInternalServerError})
 		r := w.Start("ours", "FORWARD_BRAKE_AFTER=3")
 		w.Publish("poison")
@@ -82,7 +82,7 @@ func TestBrakedReplicasDoNotUseUpTheDeliveryLimit(t *testing.T) {
 		options := world.Options{
 			Broker:    fakebroker.Options{Version: version},
 			Arguments: amqp.Table{"x-delivery-limit": int64(3)},
-			Environ:   []string{"RETRY_MAX_ATTEMPTS=100"},
+			Environ:   []string{"RETRY_MAX_ATTEMPTS=100", world.Fails500},
 		}
 		world.RunCase(t, version, options, func(t *testing.T, w *world.World) {
 			repair := story.BreakServiceOf(w, "broken")
@@ -109,7 +109,7 @@ func TestBrakedReplicasDoNotUseUpTheDeliveryLimit(t *testing.T) {
 }
 
 func TestABrakedReplicaKeepsItsMessagesWhenItIsAlone(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World) {
 		story.BreakServiceOf(w, "broken")
 		w.Start("broken")
 		w.Publish(world.IDs("order", 100)...)
@@ -128,7 +128,7 @@ func TestABrakedReplicaKeepsMessagesThatAReturnCouldHarm(t *testing.T) {
 		"missing ID": {Environ: []string{"DEDUP_ON_MISSING_ID=forward"}},
 		"observe":    {Environ: []string{"DEDUP_MODE=observe"}},
 	} {
-		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, options.With(world.Fails500), func(t *testing.T, w *world.World) {
 			story.BreakServiceOf(w, "broken")
 			broken := w.Start("broken")
 			w.Start("healthy")

@@ -17,7 +17,7 @@ func wantBrakeEnded(w *world.World) {
 }
 
 func TestOneBadMessageAtAStartLeavesTheBrakeOff(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Status: http.StatusInternalServerError}))
 		w.Start("first")
 		w.Publish("a")
@@ -30,7 +30,7 @@ func TestOneBadMessageAtAStartLeavesTheBrakeOff(t *testing.T) {
 
 func TestTheBrakeIsReportedOnlyWhileItHoldsSomething(t *testing.T) {
 	for _, status := range []int{http.StatusInternalServerError, http.StatusUnprocessableEntity} {
-		world.RunCase(t, fmt.Sprint(status), world.Options{}, func(t *testing.T, w *world.World) {
+		world.RunCase(t, fmt.Sprint(status), world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Reply{Status: status}))
 			r := w.Start("first", "RETRY_MAX_ATTEMPTS=4")
 			w.Publish("a", "b", "c")
@@ -55,7 +55,7 @@ func TestTheBrakeIsReportedOnlyWhileItHoldsSomething(t *testing.T) {
 }
 
 func TestABrakeThatFlapsIsLoggedOnce(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World) {
 		const outage = 210 * time.Second
 		w.Handle(func(r world.Request) world.Reply {
 			if w.Elapsed() < outage && !strings.HasSuffix(r.ID, "0") {

@@ -102,7 +102,7 @@ func TestOneIDForAllMakesConflictsAtFullSpeedAndTheBrakeNamesTheSetting(t *testi
 }
 
 func TestTheBrakeAdvisesNoOtherProtocolForAPortThatHasSpokenHTTP(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Drop: true}))
 		w.Script("answered", world.Reply{Status: http.StatusUnprocessableEntity})
 		r := w.Start("first")
@@ -146,7 +146,7 @@ func TestTheBrakeSaysThatItHoldsOnlyRetries(t *testing.T) {
 }
 
 func TestAResumeReachesAHeldRetryAtOnce(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World) {
 		repair := story.BreakServiceOf(w, "first")
 		r := w.Start("first")
 		w.Publish(world.IDs("order", 10)...)
@@ -163,7 +163,7 @@ func TestAResumeReachesAHeldRetryAtOnce(t *testing.T) {
 }
 
 func TestAReleaseLetsHeldRetriesBecomeDeadLetters(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World) {
 		story.BreakServiceOf(w, "first")
 		r := w.Start("first")
 		w.Publish(world.IDs("bad", 10)...)
@@ -189,14 +189,14 @@ func TestAResumeEndsTheBrakesPause(t *testing.T) {
 func TestAPauseNeitherWaitsForTheBrakeNorReleasesIt(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		r := startBraked(w)
-		story.WantAnsweredAt(w, r.Admin(story.PauseAndWait), "2s") // when the failed messages are in their new wait queue
+		story.WantAnsweredAt(w, r.Admin(story.PauseAndWait), "2s") // when the failed messages are in their new dead-letter queue
 		w.Until(time.Minute)
 		w.Want("consumers", w.Broker.Consumers(world.Queue), 0)
 		r.WantMetric(story.BrakeMetric, 1)
 		r.WantAdmin(story.ResumeRequest, http.StatusOK)
 		time.Sleep(time.Second)
 		w.WantRequests("a #1 502", "b #1 502", "c #1 502", "d #1 200 @1m")
-		w.WantDeadLetters()
+		w.WantDeadLetters("a unknown-outcome", "b unknown-outcome", "c unknown-outcome")
 	})
 }
 

@@ -25,7 +25,7 @@ func TestTheBudgetLimitsRefusalsAndStrandsNothing(t *testing.T) {
 	}{
 		"plain":      {},
 		"long work":  {options: story.WithJobs},
-		"batches":    {options: world.Options{Environ: []string{"FORWARD_BATCH=10"}}, batches: true},
+		"batches":    {options: world.Options{Environ: []string{"FORWARD_BATCH=10", world.RetryUnknown}}, batches: true},
 		"without ID": {options: world.Options{Environ: []string{"DEDUP_ID_FROM=header:absent", "DEDUP_ON_MISSING_ID=forward"}}},
 	} {
 		world.RunCase(t, name, c.options, func(t *testing.T, w *world.World) {

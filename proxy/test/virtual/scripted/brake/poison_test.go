@@ -29,7 +29,7 @@ func wantPoisonDead(w *world.World, reason string, want map[string]any) amqp.Pub
 }
 
 func TestALargeMessageThatAlwaysFailsHoldsUpNoOthersAndStaysWhole(t *testing.T) {
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(_ *testing.T, w *world.World) {
 		body, others := strings.Repeat("\x00\xffa byte more", 200_000), world.IDs("m", 50)
 		w.Script("poison", world.Reply{Status: 500}, world.Reply{Status: 500}, world.Reply{Status: 500, Body: "the third"})
 		w.PublishTo(world.Queue, amqp.Publishing{MessageId: "poison", Body: []byte(body)})
@@ -54,7 +54,7 @@ func TestALargeMessageThatAlwaysFailsHoldsUpNoOthersAndStaysWhole(t *testing.T) 
 }
 
 func TestAMessageThatCrashesTheServiceEndsAloneAsADeadLetter(t *testing.T) {
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.RetryUnknown), func(_ *testing.T, w *world.World) {
 		others := world.IDs("m", 20)
 		w.Handle(func(r world.Request) world.Reply {
 			if r.ID == "poison" {
@@ -81,7 +81,8 @@ func TestAMessageThatCrashesTheServiceEndsAloneAsADeadLetter(t *testing.T) {
 // No process lives to count the attempt, and each kill is a return: more of them than the queue allows.
 func TestAMessageThatKillsItsReplicaEndsAsADeadLetter(t *testing.T) {
 	options := world.Options{Arguments: amqp.Table{"x-delivery-limit": 3}, Environ: []string{
-		"RETRY_MAX_ATTEMPTS=5", "FORWARD_UNKNOWN_MAX=100", "FORWARD_TIMEOUT=3s", "DEDUP_LEASE=3s", // too short for a wait queue
+		world.RetryUnknown, "RETRY_MAX_ATTEMPTS=5", "FORWARD_UNKNOWN_MAX=100",
+		"FORWARD_TIMEOUT=3s", "DEDUP_LEASE=3s", // too short for a wait queue
 	}}
 	world.Run(t, options, func(_ *testing.T, w *world.World) {
 		w.Script("poison", world.Reply{Hang: true})
@@ -109,7 +110,7 @@ func TestAServiceThatGreetsIsUnreachableAtOnce(t *testing.T) {
 			_, _ = io.WriteString(conn, "\x00\x00\x00\x04\x00\x00\x00\x00\x00") // SETTINGS
 			_, _ = http.ReadRequest(bufio.NewReader(conn))
 		})
-		w.Start("first", "FORWARD_ON_UNKNOWN=deadletter")
+		w.Start("first")
 		w.Publish("poison")
 		w.Until(3 * time.Second)
 		w.WantText("the log", fmt.Sprint(w.Logs()), "the port speaks another protocol")

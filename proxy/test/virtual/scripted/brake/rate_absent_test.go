@@ -12,6 +12,7 @@ import (
 // withOneWorker is a queue without a rate, login or lookup.
 var withOneWorker = world.Options{Environ: []string{"FORWARD_HEALTH_PATH=/me", "FORWARD_CONCURRENCY=1"}}
 
+// It needs retry, because by default a quiet queue also checks its service before each request.
 func TestWithoutARateAGoodMessageHardlyWaitsBehindRejections(t *testing.T) {
 	for name, c := range map[string]struct {
 		health world.Reply
@@ -21,7 +22,7 @@ func TestWithoutARateAGoodMessageHardlyWaitsBehindRejections(t *testing.T) {
 		"it is overloaded":          {story.LimitedFor("60"), "0s..1s"},
 		"another dependency is out": {world.Reply{Status: http.StatusServiceUnavailable}, "0s..1s"},
 	} {
-		world.RunCase(t, name, withOneWorker, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, name, withOneWorker.With(world.RetryUnknown), func(_ *testing.T, w *world.World) {
 			w.Start("first")
 			time.Sleep(time.Minute)
 

@@ -59,7 +59,7 @@ func TestAMessageThatTheBrakeHoldsTooLongMovesToAWaitQueue(t *testing.T) {
 			}
 			w.Handle(world.Always(world.Reply{Status: 504}))
 			w.Publish(world.IDs("m", 20)...)
-			r := w.Start("first", world.DefaultPolicy, "PREFETCH=40") // from a full prefetch, the brake would pass over them earlier
+			r := w.Start("first", "PREFETCH=40") // from a full prefetch, the brake would pass over them earlier
 			w.Until(10 * time.Minute)
 			r.WantMetric(story.MovedToWaitQueues, 0)
 			w.Until(16 * time.Minute)

@@ -224,7 +224,7 @@ func TestAReplicaBehindOneAddressLeavesANodeThatIsCutOff(t *testing.T) {
 }
 
 func TestAnIdleReplicaOfOneNodeLooksForNoOther(t *testing.T) {
-	world.Run(t, onCluster(1, withAPI, "DEADLETTER_MODE=reject"), func(t *testing.T, w *world.World) {
+	world.Run(t, onCluster(1, withAPI, "DEADLETTER_MODE=reject", world.RetryUnknown), func(t *testing.T, w *world.World) {
 		var connections atomic.Int32
 		w.Net.Serve(nodeAddresses[0], func(conn net.Conn) {
 			connections.Add(1)

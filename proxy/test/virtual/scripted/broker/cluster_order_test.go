@@ -74,7 +74,7 @@ func TestOrderHoldsWhenTheNodeIsLost(t *testing.T) {
 		"single active consumer":   {version: "4.3.6", singleActive: true, wait: "59s..61s"},
 		"a broker without timeout": {version: "3.10.8", wait: "35s..37s"},
 	} {
-		options := onCluster(3, "ORDERING=queue", lostPrefetch, withAPI)
+		options := onCluster(3, "ORDERING=queue", world.RetryUnknown, lostPrefetch, withAPI)
 		options.Broker.Version = c.version
 		options.Arguments = amqp.Table{"x-single-active-consumer": c.singleActive}
 
@@ -100,7 +100,7 @@ func TestOrderHoldsWhenOnlyTheClientsSideIsReset(t *testing.T) {
 		"4.3, classic": {"4.3.6", "classic", "queue"},
 		"4.3, quorum":  {"4.3.6", "quorum", "queue"},
 	} {
-		options := onCluster(1, "ORDERING="+c.ordering, lostPrefetch, withAPI)
+		options := onCluster(1, "ORDERING="+c.ordering, world.RetryUnknown, lostPrefetch, withAPI)
 		options.Broker.Version = c.version
 		options.Arguments = amqp.Table{"x-queue-type": c.queueType}
 
@@ -134,7 +134,7 @@ func TestTheStatusShowsThatTheBrokerKeepsMessages(t *testing.T) {
 		"single active behind one address": {"queue", true, 1},
 		"unordered":                        {"none", false, 3},
 	} {
-		options := onCluster(c.hosts, "ORDERING="+c.ordering, lostPrefetch)
+		options := onCluster(c.hosts, "ORDERING="+c.ordering, world.RetryUnknown, lostPrefetch)
 		options.Arguments["x-single-active-consumer"] = c.singleActive
 
 		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {
@@ -161,7 +161,7 @@ func TestTheStatusShowsThatTheBrokerKeepsMessages(t *testing.T) {
 }
 
 func TestTheWaitForALostConsumerEndsWhenItsNodeIsBack(t *testing.T) {
-	world.Run(t, onCluster(3, "ORDERING=queue", lostPrefetch), func(t *testing.T, w *world.World) {
+	world.Run(t, onCluster(3, "ORDERING=queue", world.RetryUnknown, lostPrefetch), func(t *testing.T, w *world.World) {
 		nodes := serveNodes(w)
 		startOnFirstNode(w)
 		ids := beginBacklog(w, 10)
@@ -176,7 +176,7 @@ func TestTheWaitForALostConsumerEndsWhenItsNodeIsBack(t *testing.T) {
 // A queue without a leader counts like an empty one without consumers.
 func TestOrderHoldsWhenTheLeaderIsLostWithTheNode(t *testing.T) {
 	for _, election := range []time.Duration{3 * time.Second, 30 * time.Second} {
-		world.RunCase(t, election.String(), onCluster(3, "ORDERING=queue", lostPrefetch), func(t *testing.T, w *world.World) {
+		world.RunCase(t, election.String(), onCluster(3, "ORDERING=queue", world.RetryUnknown, lostPrefetch), func(t *testing.T, w *world.World) {
 			nodes := serveNodes(w)
 			startOnFirstNode(w)
 			ids := beginBacklog(w, 10)
@@ -192,7 +192,7 @@ func TestOrderHoldsWhenTheLeaderIsLostWithTheNode(t *testing.T) {
 }
 
 func TestTheWaitForALostConsumerEndsBesideALivingOne(t *testing.T) {
-	world.Run(t, onCluster(3, "ORDERING=queue"), func(t *testing.T, w *world.World) {
+	world.Run(t, onCluster(3, "ORDERING=queue", world.RetryUnknown), func(t *testing.T, w *world.World) {
 		nodes := serveNodes(w)
 		r := startOnFirstNode(w)
 		w.Start("other", "DEDUP_PREFIX=other", "RABBITMQ_URL=amqp://guest:guest@"+nodeAddresses[1]+"/") // is not listed as a replica
@@ -209,7 +209,7 @@ func TestTheWaitForALostConsumerEndsBesideALivingOne(t *testing.T) {
 }
 
 func TestALostConsumerIsNotBlamedForBreakingTheOrder(t *testing.T) {
-	world.Run(t, onCluster(3, "ORDERING=queue"), func(t *testing.T, w *world.World) {
+	world.Run(t, onCluster(3, "ORDERING=queue", world.RetryUnknown), func(t *testing.T, w *world.World) {
 		nodes := serveNodes(w)
 		r := startOnFirstNode(w)
 		warnings := func() string { return strings.Join(r.Status().Queues[0].Warnings, "\n") }
@@ -237,7 +237,7 @@ func TestALostConnectionToASoundBrokerCausesNoWait(t *testing.T) {
 		"a cluster":                {hosts: 3, backlog: 10, replicas: 1, ordering: "queue"},
 		"a cluster, unordered":     {hosts: 3, backlog: 10, replicas: 2, ordering: "none"},
 	} {
-		options := onCluster(c.hosts, "ORDERING="+c.ordering, lostPrefetch, withAPI)
+		options := onCluster(c.hosts, "ORDERING="+c.ordering, world.RetryUnknown, lostPrefetch, withAPI)
 		options.Arguments["x-single-active-consumer"] = c.singleActive
 
 		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {
@@ -267,7 +267,7 @@ func TestALostConnectionToASoundBrokerCausesNoWait(t *testing.T) {
 // The consumer starts as soon as there is a leader, and only a count can show that this was too early.
 func TestOrderHoldsWhenCountsFailForAWhile(t *testing.T) {
 	for name, after := range map[string]time.Duration{"at the start": 0, "while the consumer is parked": 10 * time.Second} {
-		world.RunCase(t, name, onCluster(3, "ORDERING=queue", lostPrefetch), func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, onCluster(3, "ORDERING=queue", world.RetryUnknown, lostPrefetch), func(t *testing.T, w *world.World) {
 			nodes := serveNodes(w)
 			startOnFirstNode(w)
 			ids := beginBacklog(w, 10)
@@ -287,7 +287,7 @@ func TestOrderHoldsWhenCountsFailForAWhile(t *testing.T) {
 }
 
 func TestAKilledPredecessorDoesNotEndTheWait(t *testing.T) {
-	world.Run(t, onCluster(3, "ORDERING=queue", lostPrefetch), func(t *testing.T, w *world.World) {
+	world.Run(t, onCluster(3, "ORDERING=queue", world.RetryUnknown, lostPrefetch), func(t *testing.T, w *world.World) {
 		nodes := serveNodes(w)
 		predecessor := w.Start("predecessor")
 		time.Sleep(5 * time.Second)
@@ -310,7 +310,7 @@ func startBesideAnotherProgram(w *world.World) *world.Replica {
 }
 
 func TestTheWaitIsLongerAfterANodeHasFallenSilent(t *testing.T) {
-	world.Run(t, onCluster(3, "ORDERING=queue"), func(t *testing.T, w *world.World) {
+	world.Run(t, onCluster(3, "ORDERING=queue", world.RetryUnknown), func(t *testing.T, w *world.World) {
 		serveNodes(w)
 		r := startBesideAnotherProgram(w)
 
@@ -328,7 +328,7 @@ func TestTheWaitIsLongerAfterANodeHasFallenSilent(t *testing.T) {
 
 func TestAnotherProgramOnOneNodeCausesNoWait(t *testing.T) {
 	for name, singleActive := range map[string]bool{"any consumer": false, "single active": true} {
-		options := onCluster(1, "ORDERING=queue", lostPrefetch, withAPI)
+		options := onCluster(1, "ORDERING=queue", world.RetryUnknown, lostPrefetch, withAPI)
 		options.Arguments["x-single-active-consumer"] = singleActive
 
 		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {

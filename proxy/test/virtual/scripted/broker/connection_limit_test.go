@@ -23,8 +23,11 @@ func TestEveryQueueIsConsumedAtALimitOfConnections(t *testing.T) {
 		ordering string // of the last queue
 	}{{2, "none"}, {3, "none"}, {3, "queue"}} {
 		options := world.Options{
-			Environ: []string{"QUEUES=a,b,c,d", "QUEUE_D_ORDERING=" + c.ordering, "QUEUE_D_FORWARD_URL=http://late:8080/"},
-			Broker:  fakebroker.Options{MaxConnections: c.limit},
+			Environ: []string{
+				"QUEUES=a,b,c,d", "QUEUE_D_FORWARD_URL=http://late:8080/",
+				"QUEUE_D_ORDERING=" + c.ordering, "QUEUE_D_" + world.RetryUnknown,
+			},
+			Broker: fakebroker.Options{MaxConnections: c.limit},
 		}
 
 		world.RunCase(t, fmt.Sprint(c), options, func(_ *testing.T, w *world.World) {
@@ -63,7 +66,7 @@ func wantDeadLetterPublished(w *world.World) {
 
 func TestARefreshTakesNoOtherConnection(t *testing.T) {
 	for name, options := range map[string]world.Options{
-		"of a consumer": story.WithConnectionLimit(4, "QUEUES=orders,b,c", "QUEUE_C_ORDERING=queue"),
+		"of a consumer": story.WithConnectionLimit(4, "QUEUES=orders,b,c", "QUEUE_C_ORDERING=queue", "QUEUE_C_"+world.RetryUnknown),
 		"of replies":    story.WithConnectionLimit(2),
 	} {
 		options.Environ = append(options.Environ, story.WithReplies.Environ...)

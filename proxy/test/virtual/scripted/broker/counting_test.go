@@ -79,7 +79,7 @@ func TestCountingGivesWayToAReply(t *testing.T) {
 }
 
 func TestAWaitQueueWhoseCountHangsHidesNoMessages(t *testing.T) {
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(_ *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Status: 500})
 		r := w.Start("first")
 		w.Publish("a")

@@ -129,7 +129,7 @@ func TestCopiesOfAMessageInFlightStayWithinTheDeliveryLimit(t *testing.T) {
 }
 
 func TestRequestsCutOffAtShutdownStayWithinTheDeliveryLimit(t *testing.T) {
-	environ := []string{"SHUTDOWN_GRACE=3s", "FORWARD_TIMEOUT=4s", "RETRY_BACKOFF=1s", "FORWARD_UNKNOWN_MAX=9"}
+	environ := []string{"SHUTDOWN_GRACE=3s", "FORWARD_TIMEOUT=4s", "RETRY_BACKOFF=1s", "FORWARD_UNKNOWN_MAX=9", world.RetryUnknown}
 	withDeliveryLimit(t, 3, environ, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Hang: true}))
 		w.Publish("a")

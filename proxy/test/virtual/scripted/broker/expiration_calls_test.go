@@ -24,6 +24,8 @@ func expiringCall(id, replyTo, expiration string) amqp.Publishing {
 }
 
 func TestACallThatExpiresInThePrefetchIsNotSent(t *testing.T) {
+	const ordered = "ORDERING=key:header:customer " + world.RetryUnknown
+
 	for name, c := range map[string]struct {
 		call     amqp.Publishing
 		settings string
@@ -34,7 +36,7 @@ func TestACallThatExpiresInThePrefetchIsNotSent(t *testing.T) {
 		"in time":       {call: expiringCall("call", story.ReplyQueue, "30000"), requests: 1},
 		"no caller":     {call: expiringCall("call", "", "5000"), requests: 1},
 		"no expiration": {call: expiringCall("call", story.ReplyQueue, ""), requests: 1},
-		"ordered":       {call: expiringCall("call", story.ReplyQueue, "5000"), settings: "ORDERING=key:header:customer", requests: 1},
+		"ordered":       {call: expiringCall("call", story.ReplyQueue, "5000"), settings: ordered, requests: 1},
 	} {
 		world.RunCase(t, name, oneAtATime, func(_ *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Reply{Delay: 10 * time.Second}))
@@ -57,7 +59,7 @@ func TestACallThatExpiresInThePrefetchIsNotSent(t *testing.T) {
 }
 
 func TestACallWhoseWorkMayHaveBegunDoesNotExpire(t *testing.T) {
-	world.RunCase(t, "a retry", oneAtATime, func(_ *testing.T, w *world.World) {
+	world.RunCase(t, "a retry", oneAtATime.With(world.Fails500), func(_ *testing.T, w *world.World) {
 		w.Script("call", world.Reply{Status: 500, Delay: 10 * time.Second}, world.Reply{})
 		w.Script("slow", world.Reply{Delay: 50 * time.Second})
 		w.Start("first")
@@ -69,7 +71,7 @@ func TestACallWhoseWorkMayHaveBegunDoesNotExpire(t *testing.T) {
 		w.WantLogged(0, callExpired)
 	})
 
-	world.RunCase(t, "a resend after a crash", oneAtATime, func(_ *testing.T, w *world.World) {
+	world.RunCase(t, "a resend after a crash", oneAtATime.With(world.RetryUnknown), func(_ *testing.T, w *world.World) {
 		w.Script("call", world.Reply{Hang: true}, world.Reply{})
 		w.Script("slow", world.Reply{Delay: 20 * time.Second})
 		first := w.Start("first")

@@ -52,7 +52,7 @@ func resetAtFirstPublish(w *world.World, delay time.Duration) {
 // beginExpiringWork returns at 3 s. The message "a" has expired by then, and its request will fail at 5 s.
 func beginExpiringWork(w *world.World, settings ...string) *world.Replica {
 	w.Script("a", world.Reply{Status: 500, Delay: 5 * time.Second}, world.Reply{})
-	r := w.Start("first", settings...)
+	r := w.Start("first", append(settings, world.Fails500)...)
 	story.PublishExpiring(w, "a", "2000")
 	w.Until(3 * time.Second)
 	return r
@@ -87,7 +87,7 @@ func TestBackupFollowsAMoveOnANewConnection(t *testing.T) {
 func TestBackupOfOrderedWorkOutlivesABrokenConnection(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
 		resetAtFirstPublish(w, 0)
-		r := beginExpiringWork(w, "ORDERING=queue")
+		r := beginExpiringWork(w, "ORDERING=queue", world.RetryUnknown)
 		w.Net.Legs(r.Name, world.BrokerAddress)[0].Cut()
 		w.Until(time.Minute)
 

@@ -71,7 +71,7 @@ func TestKeptCopyOutlastsTheBroker(t *testing.T) {
 
 func TestKeptCopyOfOrderedWorkBecomesABackup(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
-		end := brokerRestarts(w, beginExpiringWork(w, "ORDERING=queue"))
+		end := brokerRestarts(w, beginExpiringWork(w, "ORDERING=queue", world.RetryUnknown))
 		time.Sleep(time.Minute)
 		end()
 		time.Sleep(time.Minute)
@@ -116,7 +116,7 @@ func TestKeptCopyIsReportedWhenTheGraceEnds(t *testing.T) {
 }
 
 func TestKeptCopyDoesNotOutliveTheRecordOfASuccess(t *testing.T) {
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(_ *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Status: 500, Delay: 5 * time.Second}, world.Reply{})
 		r := w.Start("first")
 		story.PublishExpiring(w, "a", anHourInMillis)
@@ -131,7 +131,7 @@ func TestKeptCopyDoesNotOutliveTheRecordOfASuccess(t *testing.T) {
 
 // The original is rejected while the copy spends 30 s in its wait queue.
 func TestLateCopyDoesNotRestartADeadLetter(t *testing.T) {
-	options := world.Options{Environ: []string{"RETRY_HOLD=30s"}}
+	options := world.Options{Environ: []string{"RETRY_HOLD=30s", world.Fails500}}
 
 	world.Run(t, options, func(_ *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Status: 500, Delay: 5 * time.Second}, world.Reply{Status: 422}, world.Reply{})
@@ -156,7 +156,7 @@ func TestLateCopyDoesNotRestartADeadLetter(t *testing.T) {
 // In reject mode the broker dead-letters the copy itself, with the time at which the message was first seen.
 func TestRejectedCopyThatComesBackIsNoLateCopy(t *testing.T) {
 	options := world.Options{
-		Environ:   []string{"DEADLETTER_MODE=reject"},
+		Environ:   []string{"DEADLETTER_MODE=reject", world.RetryUnknown},
 		Arguments: amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "delay"},
 	}
 
@@ -179,7 +179,7 @@ func TestKeptCopiesStopTheQueueOnlyAtAFullBudget(t *testing.T) {
 		"full": {size: 2 * story.Block, requestsMeanwhile: 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			world.RunSerially(t, world.Options{}, func(_ *testing.T, w *world.World) {
+			world.RunSerially(t, world.Options{}.With(world.Fails500), func(_ *testing.T, w *world.World) {
 				w.Script("a", world.Reply{Status: 500, Delay: 5 * time.Second}, world.Reply{})
 				r := story.StartWithRoom(w, 8)
 				w.PublishTo(world.Queue, amqp.Publishing{MessageId: "a", Expiration: "2000", Body: make([]byte, c.size)})
@@ -203,7 +203,7 @@ func TestKeptCopiesStopTheQueueOnlyAtAFullBudget(t *testing.T) {
 // The headers leave no room for those that a wait queue adds, and reject mode has no backup.
 func TestKeptCopyThatNoQueueCanTakeIsGivenUp(t *testing.T) {
 	options := world.Options{
-		Environ:   []string{"DEADLETTER_MODE=reject", "RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress},
+		Environ:   []string{"DEADLETTER_MODE=reject", world.RetryUnknown, "RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress},
 		Arguments: amqp.Table{"x-dead-letter-exchange": "unbound"},
 	}
 

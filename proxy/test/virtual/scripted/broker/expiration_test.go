@@ -15,6 +15,7 @@ import (
 // The broker deletes a message that returns to it after its expiration, which is 2 s here. The first replica is disturbed at 2.5 s.
 func TestBegunWorkDoesNotExpire(t *testing.T) {
 	fail, terminate := world.Reply{Status: 500}, func(_ *world.World, r *world.Replica) { r.Terminate() }
+	cutOff := func(w *world.World, r *world.Replica) { story.CutFromBroker(w, r.Name) }
 	for name, c := range map[string]struct {
 		first   world.Reply
 		disturb func(*world.World, *world.Replica)
@@ -23,11 +24,14 @@ func TestBegunWorkDoesNotExpire(t *testing.T) {
 		"paused in the wait":     {fail, func(_ *world.World, r *world.Replica) { r.SetPaused(true) }},
 		"killed in the wait":     {fail, func(_ *world.World, r *world.Replica) { r.Kill() }},
 		"stopped in the request": {world.Reply{Hang: true}, terminate},
-		"cut off in the request": {world.Reply{Status: 500, Delay: 4 * time.Second}, func(w *world.World, r *world.Replica) { story.CutFromBroker(w, r.Name) }},
+		"cut off in the request": {world.Reply{Status: 500, Delay: 4 * time.Second}, cutOff},
 		"by the queue's TTL":     {fail, terminate},
 	} {
 		t.Run(name, func(t *testing.T) {
-			options, expiration := world.Options{Environ: []string{"RETRY_BACKOFF=4s", "SHUTDOWN_GRACE=9s"}}, "2000"
+			options, expiration := world.Options{Environ: []string{"RETRY_BACKOFF=4s", "SHUTDOWN_GRACE=9s", world.Fails500}}, "2000"
+			if c.first.Hang {
+				options = options.With(world.RetryUnknown)
+			}
 			if name == "by the queue's TTL" {
 				options.Arguments, expiration = amqp.Table{"x-message-ttl": int64(2000)}, ""
 			}
@@ -50,7 +54,9 @@ func TestBegunWorkDoesNotExpire(t *testing.T) {
 
 func TestOrderedWorkThatMayExpireLeavesADeadLetter(t *testing.T) {
 	for expiration, order := range map[string][]string{"2000": {"b", "a"}, "3600000": {"a", "b"}} {
-		world.RunCase(t, expiration, world.Options{Environ: []string{"ORDERING=queue", "RETRY_BACKOFF=10s"}}, func(t *testing.T, w *world.World) {
+		options := world.Options{Environ: []string{"ORDERING=queue", world.RetryUnknown, "RETRY_BACKOFF=10s"}}
+
+		world.RunCase(t, expiration, options, func(t *testing.T, w *world.World) {
 			w.Script("a", world.Reply{Status: 500}, world.Reply{})
 			first := w.Start("first")
 			story.PublishExpiring(w, "a", expiration)

@@ -74,7 +74,7 @@ func TestExpiringQueuesAreKept(t *testing.T) {
 				w.Declare(world.DeadLetterQueue, amqp.Table{"x-delivery-limit": int64(2)})
 				w.Script("waits", world.Reply{Status: 500})
 				w.Script("rejected", world.Reply{Status: 400})
-				r := w.Start("first", "RETRY_BACKOFF=10m")
+				r := w.Start("first", "RETRY_BACKOFF=10m", world.Fails500)
 				w.Publish("waits", "rejected")
 				w.Until(5 * time.Second)
 				if r.SetPaused(true); version == "4.0.5" { // every refresh would count as a return

@@ -24,7 +24,7 @@ const policiesFound = "policies are read from the management API"
 
 // seeking returns the options of a world that has no address of the management API, and the default policy.
 func seeking(settings ...string) world.Options {
-	return world.Options{Environ: append([]string{world.SeekManagement, world.DefaultPolicy}, settings...)}
+	return world.Options{Environ: append([]string{world.SeekManagement}, settings...)}
 }
 
 // managementPort counts what a server on the management port receives.
@@ -256,7 +256,7 @@ func TestAFoundAPIComesAndGoesWithoutAWarning(t *testing.T) {
 }
 
 func TestWarningsOfUncheckedPoliciesWaitForTheSearch(t *testing.T) {
-	options := seeking("DEADLETTER_MODE=reject", "FORWARD_ON_UNKNOWN=retry", "ORDERING=queue")
+	options := seeking("DEADLETTER_MODE=reject", world.RetryUnknown, "ORDERING=queue")
 	options.Arguments = amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed"}
 
 	for name, want := range map[string]int{"found": 0, "not found": 2} {
@@ -341,10 +341,10 @@ func TestFoundPoliciesStopNoQueueThatDropsMessages(t *testing.T) {
 		"the same with an address": {[]string{story.WithManagement}, "^orders", story.Definition{"max-length": 20}, "deletes the oldest"},
 		"dead letters that expire": {nil, "^orders", story.Definition{"message-ttl": 3_600_000}, "dead letters are kept for only 1h"},
 		"rejects that reach no queue": {
-			[]string{"DEADLETTER_MODE=reject", "FORWARD_ON_UNKNOWN=retry"}, "^orders$", story.Definition{"message-ttl": 600_000}, "has no dead-letter",
+			[]string{"DEADLETTER_MODE=reject", world.RetryUnknown}, "^orders$", story.Definition{"message-ttl": 600_000}, "has no dead-letter",
 		},
 		"a delay under ORDERING": {
-			[]string{"ORDERING=queue", "FORWARD_ON_UNKNOWN=retry"},
+			[]string{"ORDERING=queue", world.RetryUnknown},
 			"^orders$",
 			story.Definition{"message-ttl": 600_000, "delayed-retry-type": "all", "delayed-retry-min": 1000},
 			"breaks ORDERING",
@@ -470,7 +470,7 @@ func TestWarningsThatOnlyTheAPICanEndSaySo(t *testing.T) {
 		"ordering":    {"ORDERING=queue", 2}, // the second is the broker's default delivery limit
 		"reject mode": {"DEADLETTER_MODE=reject", 1},
 	} {
-		options := seeking(c.setting, "FORWARD_ON_UNKNOWN=retry")
+		options := seeking(c.setting, world.RetryUnknown)
 		options.Broker.Version = "4.3.6"
 		options.Arguments = amqp.Table{
 			"x-queue-type": "quorum", "x-single-active-consumer": true,

@@ -89,8 +89,8 @@ func TestAConsumerLeavesANodeThatIsCutOff(t *testing.T) {
 
 func TestAConsumerThatCannotStartLeavesItsNode(t *testing.T) {
 	for name, partition := range story.Partitions {
-		for _, setting := range []string{"PREFETCH=10", "ORDERING=queue"} {
-			world.RunCase(t, name+" "+setting, withHosts(3, setting), func(t *testing.T, w *world.World) {
+		for _, setting := range []string{"PREFETCH=10", "ORDERING=queue " + world.RetryUnknown} {
+			world.RunCase(t, name+" "+setting, withHosts(3, strings.Fields(setting)...), func(t *testing.T, w *world.World) {
 				serveNodes(w)[0].CutOff(partition)
 				w.Publish("a")
 				startOnFirstNode(w)
@@ -171,7 +171,7 @@ func TestAConsumerWithNoBetterNodeReportsTheQueueAsDown(t *testing.T) {
 	}{
 		"one host":                               {withHosts(1), 1},
 		"no majority anywhere":                   {withHosts(3), 3},
-		"ordered without single active consumer": {withHosts(3, "ORDERING=queue"), 1},
+		"ordered without single active consumer": {withHosts(3, "ORDERING=queue", world.RetryUnknown), 1},
 	} {
 		world.RunCase(t, name, c.options, func(t *testing.T, w *world.World) {
 			nodes := serveNodes(w)
@@ -197,7 +197,7 @@ func TestAConsumerWithNoBetterNodeReportsTheQueueAsDown(t *testing.T) {
 }
 
 func TestASingleActiveConsumerLeavesItsNodeInOrder(t *testing.T) {
-	options := withHosts(3, "ORDERING=queue")
+	options := withHosts(3, "ORDERING=queue", world.RetryUnknown)
 	options.Arguments = amqp.Table{"x-single-active-consumer": true}
 
 	world.Run(t, options, func(t *testing.T, w *world.World) {

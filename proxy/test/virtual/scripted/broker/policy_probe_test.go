@@ -12,7 +12,10 @@ import (
 )
 
 func TestADeclaredExchangeEndsTheRefusalWithoutTheManagementAPI(t *testing.T) {
-	options := world.Options{Environ: []string{"DEADLETTER_MODE=reject"}, Arguments: amqp.Table{"x-dead-letter-exchange": "dlx"}}
+	options := world.Options{
+		Environ:   []string{"DEADLETTER_MODE=reject", world.RetryUnknown},
+		Arguments: amqp.Table{"x-dead-letter-exchange": "dlx"},
+	}
 	world.Run(t, options, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Status: http.StatusUnprocessableEntity}))
 		w.Start("first")

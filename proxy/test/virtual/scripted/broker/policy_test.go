@@ -27,7 +27,7 @@ func runDeferring(t *testing.T, version string, arguments amqp.Table, environ []
 func TestADelayedRetryStopsAnOrderedQueueUntilItIsCorrected(t *testing.T) {
 	for _, when := range []string{"before the start", "while running"} {
 		t.Run(when, func(t *testing.T) {
-			runDeferring(t, "4.3.6", nil, []string{story.WithManagement, "ORDERING=queue"}, func(t *testing.T, w *world.World) {
+			runDeferring(t, "4.3.6", nil, []string{story.WithManagement, "ORDERING=queue", world.RetryUnknown}, func(t *testing.T, w *world.World) {
 				w.Handle(nil)
 				delaying := story.Definition{"delayed-retry-type": "all", "delayed-retry-min": 60_000}
 				if when == "before the start" {
@@ -71,7 +71,9 @@ func TestMessagesLeaveBeforeAShortConsumerTimeout(t *testing.T) {
 }
 
 func TestAttemptsWithoutAClaimAreCountedThroughAShortConsumerTimeout(t *testing.T) {
-	runDeferring(t, "4.3.6", nil, []string{story.WithManagement, "DEDUP_ON_MISSING_ID=forward"}, func(t *testing.T, w *world.World) {
+	settings := []string{story.WithManagement, "DEDUP_ON_MISSING_ID=forward", world.Fails500}
+
+	runDeferring(t, "4.3.6", nil, settings, func(t *testing.T, w *world.World) {
 		story.SetPolicy(w, story.Definition{"consumer-timeout": 1_200_000})
 		w.Handle(world.Always(world.Reply{Status: 500}))
 		w.Start("first")
@@ -82,7 +84,9 @@ func TestAttemptsWithoutAClaimAreCountedThroughAShortConsumerTimeout(t *testing.
 }
 
 func TestARejectThatHadToWaitCanBeMovedBack(t *testing.T) {
-	runDeferring(t, "4.3.6", nil, []string{story.WithManagement, "DEADLETTER_MODE=reject", "RETRY_MAX_ATTEMPTS=1"}, func(t *testing.T, w *world.World) {
+	settings := []string{story.WithManagement, "DEADLETTER_MODE=reject", world.RetryUnknown, "RETRY_MAX_ATTEMPTS=1"}
+
+	runDeferring(t, "4.3.6", nil, settings, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Status: 500}))
 		w.Start("first")
 		w.Publish("a")
@@ -129,7 +133,9 @@ func TestAnOrderedQueueIsHandedOverOnlyToAStandby(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			declared := amqp.Table{"x-single-active-consumer": true, "x-delivery-limit": int64(-1)}
-			runDeferring(t, "4.3.6", declared, append(c.environ, "ORDERING=queue", "RETRY_BACKOFF=1s"), func(t *testing.T, w *world.World) {
+			settings := append(c.environ, "ORDERING=queue", world.RetryUnknown, "RETRY_BACKOFF=1s")
+
+			runDeferring(t, "4.3.6", declared, settings, func(t *testing.T, w *world.World) {
 				story.SetPolicy(w, c.policy)
 				w.Publish("a", "b", "c")
 				replicas := []*world.Replica{w.Start("first")}
@@ -155,7 +161,9 @@ func TestAnOrderedQueueIsHandedOverOnlyToAStandby(t *testing.T) {
 
 // A replica that has never had a message stands by, but not for itself.
 func TestAReplicaIsNotItsOwnStandby(t *testing.T) {
-	runDeferring(t, "4.3.6", amqp.Table{"x-single-active-consumer": true}, []string{"ORDERING=queue"}, func(t *testing.T, w *world.World) {
+	settings := []string{"ORDERING=queue", world.RetryUnknown}
+
+	runDeferring(t, "4.3.6", amqp.Table{"x-single-active-consumer": true}, settings, func(t *testing.T, w *world.World) {
 		r := w.Start("first")
 		time.Sleep(time.Minute + time.Second/2)
 		w.Publish("a")

@@ -63,7 +63,7 @@ func mustRunDeadLetters(w *world.World, action string, args ...string) string {
 }
 
 func TestEveryCopyHasThePriorityOfItsOriginal(t *testing.T) {
-	forEachPriority(t, strictPriorities, func(t *testing.T, w *world.World, priority string) {
+	forEachPriority(t, strictPriorities.With(world.Fails500), func(t *testing.T, w *world.World, priority string) {
 		w.Script("a", world.Reply{Status: 500}, world.Reply{Status: 400})
 		r := w.Start("first", "RETRY_BACKOFF=1m")
 		w.PublishTo(world.Queue, withPriorityOf(world.Message("a"), priority))
@@ -102,7 +102,7 @@ func TestEveryCopyHasThePriorityOfItsOriginal(t *testing.T) {
 }
 
 func TestACopyThatOutlastsTheBrokerKeepsItsPriority(t *testing.T) {
-	forEachPriority(t, strictPriorities, func(_ *testing.T, w *world.World, priority string) {
+	forEachPriority(t, strictPriorities.With(world.Fails500), func(_ *testing.T, w *world.World, priority string) {
 		w.Script("a", world.Reply{Status: 500, Delay: 5 * time.Second}, world.Reply{Status: 400})
 		r := w.Start("first")
 

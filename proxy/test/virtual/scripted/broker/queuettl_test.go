@@ -58,7 +58,7 @@ func TestInterruptionsUnderATTLOfHoursLeaveNoDeadLetter(t *testing.T) {
 }
 
 func TestBackupIsWrittenOnlyWhereNothingElseKeepsTheMessage(t *testing.T) {
-	const ordered = "ORDERING=queue"
+	ordered := []string{"ORDERING=queue", world.RetryUnknown}
 	bound := func(w *world.World) { w.Broker.Bind("dlx", world.Queue, "failed") }
 	unbound := func(*world.World) {}
 	loop := func(w *world.World) { w.Broker.Bind("dlx", world.Queue, "delay") }
@@ -74,10 +74,10 @@ func TestBackupIsWrittenOnlyWhereNothingElseKeepsTheMessage(t *testing.T) {
 		"moved, an hour":              {time.Hour, []string{story.WithManagement}, unbound, 0},
 		"moved, and kept":             {59 * time.Minute, []string{story.WithManagement}, bound, 0},
 		"the move fails":              {2 * time.Hour, []string{story.WithManagement}, noWaitQueue, 1},
-		"ordered":                     {2 * time.Hour, []string{story.WithManagement, ordered}, unbound, 1},
-		"ordered, and kept":           {2 * time.Hour, []string{story.WithManagement, ordered}, bound, 0},
-		"ordered, in a retry loop":    {2 * time.Hour, []string{story.WithManagement, ordered}, loop, 1},
-		"ordered, with unread routes": {2 * time.Hour, []string{ordered}, unbound, 1},
+		"ordered":                     {2 * time.Hour, append(ordered, story.WithManagement), unbound, 1},
+		"ordered, and kept":           {2 * time.Hour, append(ordered, story.WithManagement), bound, 0},
+		"ordered, in a retry loop":    {2 * time.Hour, append(ordered, story.WithManagement), loop, 1},
+		"ordered, with unread routes": {2 * time.Hour, ordered, unbound, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			arguments := amqp.Table{"x-message-ttl": c.ttl.Milliseconds(), "x-dead-letter-exchange": "dlx"}

@@ -3,6 +3,7 @@ package broker
 import (
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -123,14 +124,14 @@ func (c refusalCase) deadLetterAfter(t *testing.T, refusal time.Duration, restar
 		w.Script("taken", world.Reply{})
 		w.Publish("taken")
 		w.Handle(world.Always(world.Reply{Status: c.status, Body: "no\xff"}))
-		r := w.Start("first", c.setting)
+		r := w.Start("first", strings.Fields(c.setting)...)
 		w.Until(time.Second)
 		w.PublishTo(world.Queue, amqp.Publishing{MessageId: c.id, Body: []byte("body"), Expiration: "1000", Headers: amqp.Table{"a": int32(1)}})
 		if refusal > 0 {
 			w.Until(25 * time.Second)
 			w.WantQueue(world.Queue, 0, 0) // a crash would lose a message that can expire
 			r.Stop()
-			w.Start("second", append(restart, c.setting)...)
+			w.Start("second", append(restart, strings.Fields(c.setting)...)...)
 			w.Until(refusal)
 		}
 		makeRoom()
@@ -148,7 +149,7 @@ func (c refusalCase) deadLetterAfter(t *testing.T, refusal time.Duration, restar
 func TestARefusedDeadLetterEndsAsItWouldHaveAtOnce(t *testing.T) {
 	for name, c := range map[string]refusalCase{
 		"rejected":   {"a", "ORDERING=none", 422},
-		"ordered":    {"a", "ORDERING=queue", 422},
+		"ordered":    {"a", "ORDERING=queue " + world.RetryUnknown, 422},
 		"ID by hash": {"", "DEDUP_ON_MISSING_ID=hash", 422},
 		"unknown":    {"a", "FORWARD_ON_UNKNOWN=deadletter", 502},
 		"conflict":   {"taken", "ORDERING=none", 200},
@@ -173,7 +174,7 @@ func TestADeadLetterThatNoQueueAcceptsKeepsItsRecordAndLetsItsSuccessorStart(t *
 		remove := story.SpoilWaitQueue(w, "orders.wait.30s")
 		w.Script("next", world.Reply{})
 		w.Publish("a", "next")
-		r := w.Start("first", "ORDERING=queue", "DEDUP_RETENTION=2m", "RETRY_MAX_AGE=30s", "RETRY_BACKOFF=30s")
+		r := w.Start("first", "ORDERING=queue", world.RetryUnknown, "DEDUP_RETENTION=2m", "RETRY_MAX_AGE=30s", "RETRY_BACKOFF=30s")
 		w.Until(6 * time.Minute)
 		w.WantRequests("a #1 422", "next #1 200 @5s..15s")
 		w.WantRecord("a", dedup.StateDead)
@@ -234,7 +235,7 @@ func TestMessageIsNotAckedWithoutTheConfirmOfItsCopy(t *testing.T) {
 	for name, status := range map[string]int{"dead letter": 400, "wait queue": 500} {
 		t.Run(name, func(t *testing.T) {
 			slow := fakebroker.Options{CommitTime: func() time.Duration { return time.Second }}
-			world.Run(t, world.Options{Broker: slow}, func(t *testing.T, w *world.World) {
+			world.Run(t, world.Options{Broker: slow}.With(world.Fails500), func(t *testing.T, w *world.World) {
 				w.Script("a", world.Reply{Status: status}, world.Reply{})
 				r := w.Start("first", "RETRY_BACKOFF=30s")
 				w.Until(time.Second)

@@ -22,7 +22,9 @@ const (
 func runRejectingAfterAWait(t *testing.T, name string, environ []string, test func(*world.World)) {
 	t.Helper()
 	options := world.Options{
-		Environ:   append([]string{"DEADLETTER_MODE=reject", "RETRY_BACKOFF=30s", "RETRY_MAX_ATTEMPTS=2", "FORWARD_BRAKE_AFTER=0"}, environ...),
+		Environ: append([]string{
+			"DEADLETTER_MODE=reject", world.RetryUnknown, "RETRY_BACKOFF=30s", "RETRY_MAX_ATTEMPTS=2", "FORWARD_BRAKE_AFTER=0",
+		}, environ...),
 		Arguments: amqp.Table{"x-dead-letter-exchange": "dlx"},
 	}
 	world.RunCase(t, name, options, func(_ *testing.T, w *world.World) {
@@ -131,7 +133,8 @@ func TestCopyForTheDeadLetterExchange(t *testing.T) {
 		w.Declare("audit", nil)
 		w.Broker.Bind("dlx", publishedKey, "audit")
 		w.Broker.Bind("dlx", publishedKey, "failed")
-		w.Broker.SetPolicy(fakebroker.Policy{Name: "full", Pattern: "^failed$", Definition: story.Definition{"max-length": 0, "overflow": "reject-publish"}})
+		full := story.Definition{"max-length": 0, "overflow": "reject-publish"}
+		w.Broker.SetPolicy(fakebroker.Policy{Name: "full", Pattern: "^failed$", Definition: full})
 		w.Start("first")
 		publishOrder(w, nil)
 		w.Want("at most four copies in two minutes", len(w.Broker.Messages("audit")) <= 4, true)

@@ -51,7 +51,7 @@ func TestAChannelThatTheBrokerClosesIsReplacedAndItsAcksCount(t *testing.T) {
 
 // A delivery that is settled twice makes the broker close the channel.
 func TestAnAnswerAtTheMomentOfTheTimeoutSettlesOnce(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.RetryUnknown), func(t *testing.T, w *world.World) {
 		ids := world.IDs("m", 11)
 		for i, id := range ids {
 			w.Script(id, world.Reply{Delay: time.Second - time.Duration(i)*100*time.Microsecond}, world.Reply{})

@@ -121,7 +121,7 @@ func TestDeadLetterIsNeverPublishedAsANewEvent(t *testing.T) {
 		w.Broker.SetPolicy(fakebroker.Policy{Name: "key", Pattern: "^orders$", Definition: story.Definition{"dead-letter-routing-key": "dead"}})
 		w.Broker.Bind("shop", "dead", "failed")
 		w.Handle(world.Always(world.Reply{Status: 500}))
-		w.Start("first", "DEADLETTER_MODE=reject", "RETRY_BACKOFF=30s", "RETRY_MAX_ATTEMPTS=2")
+		w.Start("first", "DEADLETTER_MODE=reject", world.RetryUnknown, "RETRY_BACKOFF=30s", "RETRY_MAX_ATTEMPTS=2")
 		publishOrder(w, nil)
 
 		w.WantQueue("billing", 1, 0)

@@ -20,7 +20,7 @@ func TestAnInterruptedMoveDoesNotDoubleItsMessage(t *testing.T) {
 		"before the confirm":          2100 * time.Millisecond,
 	}
 	options := world.Options{
-		Environ: []string{"RETRY_BACKOFF=30s", "FORWARD_BRAKE_AFTER=0"},
+		Environ: []string{"RETRY_BACKOFF=30s", "FORWARD_BRAKE_AFTER=0", world.Fails500},
 		Broker:  fakebroker.Options{CommitTime: func() time.Duration { return 200 * time.Millisecond }},
 	}
 

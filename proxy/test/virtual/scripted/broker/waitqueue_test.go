@@ -29,7 +29,7 @@ func TestAWaitTakesTheLongestWaitQueueThatIsNotTooLong(t *testing.T) {
 }
 
 func TestTheOldestWaitThatIsWorthAMoveLeavesHalfThePrefetchFree(t *testing.T) {
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(_ *testing.T, w *world.World) {
 		w.Script("short", world.Reply{Status: 500}, world.Reply{})
 		w.Start("first", "PREFETCH=4", "FORWARD_CONCURRENCY=1", "RETRY_BACKOFF=400ms,10s", "FORWARD_BRAKE_AFTER=0")
 		w.Publish("short")
@@ -49,7 +49,7 @@ func TestTheOldestWaitThatIsWorthAMoveLeavesHalfThePrefetchFree(t *testing.T) {
 }
 
 func TestMessagesThatWaitHoldUpNoOthers(t *testing.T) {
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(_ *testing.T, w *world.World) {
 		bad, good := world.IDs("bad", 20), world.IDs("good", 20)
 		for _, id := range bad {
 			w.Script(id, world.Reply{Status: 500}, world.Reply{})
@@ -138,7 +138,7 @@ func TestAMessageThatCameBackOftenFirstMovesToAWaitQueue(t *testing.T) {
 
 // A queue expires only its head, so a short wait behind a long one in the same queue would last as long.
 func TestLongWaitsLeaveTheProcessEachByItsLength(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World) {
 		w.Script("long", world.Reply{Status: 503, Header: http.Header{"Retry-After": {"600"}}})
 		w.Script("short", world.Reply{Status: 500}, world.Reply{})
 		w.Broker.DeclareExchange("shop", "direct")

@@ -59,7 +59,7 @@ func TestARequestNeverOutlastsTheDeadlineOfAClaimThatWaited(t *testing.T) {
 
 func TestTheBrakeHoldsBackAMessageThatIsClaimedAlready(t *testing.T) {
 	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
-		w.Start("first", "FORWARD_CONCURRENCY=4", "FORWARD_BRAKE_AFTER=1", world.DefaultPolicy)
+		w.Start("first", "FORWARD_CONCURRENCY=4", "FORWARD_BRAKE_AFTER=1")
 		w.Publish("good")
 		w.Until(time.Second)
 		ids := world.IDs("bad", 5)

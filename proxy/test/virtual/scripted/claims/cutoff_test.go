@@ -23,7 +23,7 @@ func TestByDefaultRabbitonceCutsNoSlowRequestOff(t *testing.T) {
 			w.SetStoreDown(false)
 		},
 	} {
-		world.RunCase(t, name, world.Options{Environ: []string{world.DefaultPolicy}}, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, name, world.Options{}, func(_ *testing.T, w *world.World) {
 			ids := world.IDs("m", 8)
 			w.Handle(world.Always(world.Reply{Delay: 58 * time.Second}))
 			r := w.Start("first")
@@ -40,7 +40,7 @@ func TestByDefaultRabbitonceCutsNoSlowRequestOff(t *testing.T) {
 }
 
 func TestByDefaultALostRecordDoesNotEndADoubt(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy}}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
 		w.Start("first")
 
 		waitingCopy := world.Message("a")
@@ -59,7 +59,7 @@ func TestByDefaultARecordThatIsLostDuringARequestCausesNoRepeat(t *testing.T) {
 		"the answer is a 502":     {Status: http.StatusBadGateway, Delay: 3 * time.Second},
 		"the lost lease cuts off": {Delay: 50 * time.Second},
 	} {
-		world.RunCase(t, name, world.Options{Environ: []string{world.DefaultPolicy}}, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, name, world.Options{}, func(_ *testing.T, w *world.World) {
 			w.Script("a", reply)
 			r := w.Start("first")
 

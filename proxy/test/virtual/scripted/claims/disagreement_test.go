@@ -139,7 +139,10 @@ func TestTroubleOnOneBrokerIsNotTakenForAnotherBroker(t *testing.T) {
 }
 
 func TestIdleQueuesAreCountedOnOneNewConnectionAMinute(t *testing.T) {
-	settings := []string{"QUEUES=" + strings.Join(world.IDs("queue", 12), ","), "DEADLETTER_MODE=reject"} // no dead letters to count
+	settings := []string{
+		"QUEUES=" + strings.Join(world.IDs("queue", 12), ","),
+		"DEADLETTER_MODE=reject", world.RetryUnknown, // no dead letters to count
+	}
 
 	world.Run(t, world.Options{Environ: settings}, func(_ *testing.T, w *world.World) {
 		logins := story.WatchCountingLogins(w)

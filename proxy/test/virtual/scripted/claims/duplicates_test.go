@@ -9,7 +9,7 @@ import (
 )
 
 func TestADuplicateOfASuccessIsAckedWithoutARequest(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World) {
 		w.Script("retried", world.Reply{Status: 500}, world.Reply{})
 		first := w.Start("first")
 		w.Publish("a", "retried")
@@ -59,7 +59,7 @@ func TestACopyOnAnotherReplicaStaysUntilTheFirstHasSucceeded(t *testing.T) {
 }
 
 func TestCopiesDoNotShortenTheBackoff(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{"RETRY_BACKOFF=5s"}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: []string{"RETRY_BACKOFF=5s", world.Fails500}}, func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Status: 500}, world.Reply{})
 		replicas := []*world.Replica{w.Start("first"), w.Start("second")}
 		w.Publish("a")

@@ -57,7 +57,7 @@ func TestHashIsNotAdvisedForAnEmptyBody(t *testing.T) {
 		story.Deliver(w, amqp.Publishing{Headers: amqp.Table{"order": "1"}})
 		time.Sleep(time.Minute)
 
-		line := w.Logged("dead letter")[0].String()
+		line := w.Logged("dead letter", "level=WARN")[0].String()
 		must.Contain(t, line, "header:NAME")
 		must.Omit(t, line, "=hash")
 	})

@@ -35,7 +35,7 @@ func (s *topicShop) takeFailedPayment(status int, queue string) amqp.Publishing 
 func TestAFollowUpWithCopiedHeadersKeepsItsKey(t *testing.T) {
 	for status, queue := range map[int]string{422: world.DeadLetterQueue, 500: world.Queue} {
 		for _, setting := range []string{idFromEvent, "DEDUP_ID_FROM=hash"} {
-			runTopicShop(t, fmt.Sprint(status, setting), []string{setting, "RETRY_BACKOFF=30s"}, func(s *topicShop) {
+			runTopicShop(t, fmt.Sprint(status, setting), []string{setting, "RETRY_BACKOFF=30s", world.Fails500}, func(s *topicShop) {
 				cause := s.takeFailedPayment(status, queue)
 				s.Start("first")
 				s.PublishTo(world.Queue, cause)
@@ -56,7 +56,7 @@ func TestAFollowUpWithCopiedHeadersKeepsItsKey(t *testing.T) {
 
 func TestAFollowUpThatTheBrokerDeadLettersIsRedrivenAsItself(t *testing.T) {
 	for status, queue := range map[int]string{422: world.DeadLetterQueue, 500: world.Queue} {
-		runTopicShop(t, fmt.Sprint(status), []string{idFromEvent}, func(s *topicShop) {
+		runTopicShop(t, fmt.Sprint(status), []string{idFromEvent, world.Fails500}, func(s *topicShop) {
 			s.Broker.Unbind("delay", "", "delay")
 			s.Declare("failed", nil)
 			s.Broker.Bind("delay", "", "failed")
@@ -78,7 +78,7 @@ func TestACopyKeepsItsIDOnEveryWayBack(t *testing.T) {
 		for _, way := range [][2]string{
 			{"shop", "order.paid"}, {"shop", world.Queue}, {"shop", world.DeadLetterQueue}, {"delay", "later"}, {"back", "again"},
 		} {
-			runTopicShop(t, fmt.Sprint(status, way), []string{idFromEvent}, func(s *topicShop) {
+			runTopicShop(t, fmt.Sprint(status, way), []string{idFromEvent, world.Fails500}, func(s *topicShop) {
 				s.Broker.DeclareExchange("back", "fanout")
 				s.Broker.Bind("back", "", world.Queue)
 				failed := s.takeFailedPayment(status, queue)

@@ -82,15 +82,27 @@ func TestWhichMessagesAreDuplicates(t *testing.T) {
 		messages all
 		keys     []string
 	}{
-		"the default":        {"", all{full, {Headers: amqp.Table{"x-message-id": "x"}}}, []string{"m", "x"}},
-		"the first found":    {"header:x-other, json:/lines, json:/lines/01/id, json:/lines/1/id, message-id", all{full}, []string{"22"}},
-		"other properties":   {"", all{full, {MessageId: "m", Body: full.Body}}, []string{"m"}},
-		"not UTF-8":          {"header:x-id", all{withIDHeader([]byte{0xff, 0xfe}), withIDHeader("\xff\xfd"), withIDHeader("caf\xe9"), withIDHeader("caf\xe8")}, []string{"%FF%FE", "%FF%FD", "caf%E9", "caf%E8"}},
-		"a number as text":   {"header:x-id", all{withIDHeader(int64(-7)), withIDHeader("-7")}, []string{"-7"}},
-		"large numbers":      {"json:/id", all{story.WithBodyOnly(`{"id": 9007199254740993}`), story.WithBodyOnly(`{"id": 9007199254740992}`)}, []string{"9007199254740993", "9007199254740992"}},
-		"a byte order mark":  {"json:/id", all{story.WithBodyOnly("\ufeff" + `{"id":"a"}`)}, []string{"a"}},
-		"several places":     {"json:/file+json:/row", all{row(0), row(1)}, []string{"bin.3+0", "bin.3+1"}},
-		"sources stay apart": {"message-id,correlation-id,header:x-id,json:/id", all{{MessageId: "a"}, {CorrelationId: "a"}, withIDHeader("a"), story.WithBodyOnly(`{"id": "a"}`), {MessageId: "a", CorrelationId: "b"}}, []string{"a", "a", "a", "a"}},
+		"the default":      {"", all{full, {Headers: amqp.Table{"x-message-id": "x"}}}, []string{"m", "x"}},
+		"the first found":  {"header:x-other, json:/lines, json:/lines/01/id, json:/lines/1/id, message-id", all{full}, []string{"22"}},
+		"other properties": {"", all{full, {MessageId: "m", Body: full.Body}}, []string{"m"}},
+		"not UTF-8": {
+			"header:x-id",
+			all{withIDHeader([]byte{0xff, 0xfe}), withIDHeader("\xff\xfd"), withIDHeader("caf\xe9"), withIDHeader("caf\xe8")},
+			[]string{"%FF%FE", "%FF%FD", "caf%E9", "caf%E8"},
+		},
+		"a number as text": {"header:x-id", all{withIDHeader(int64(-7)), withIDHeader("-7")}, []string{"-7"}},
+		"large numbers": {
+			"json:/id",
+			all{story.WithBodyOnly(`{"id": 9007199254740993}`), story.WithBodyOnly(`{"id": 9007199254740992}`)},
+			[]string{"9007199254740993", "9007199254740992"},
+		},
+		"a byte order mark": {"json:/id", all{story.WithBodyOnly("\ufeff" + `{"id":"a"}`)}, []string{"a"}},
+		"several places":    {"json:/file+json:/row", all{row(0), row(1)}, []string{"bin.3+0", "bin.3+1"}},
+		"sources stay apart": {
+			"message-id,correlation-id,header:x-id,json:/id",
+			all{{MessageId: "a"}, {CorrelationId: "a"}, withIDHeader("a"), story.WithBodyOnly(`{"id": "a"}`), {MessageId: "a", CorrelationId: "b"}},
+			[]string{"a", "a", "a", "a"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			story.RunUnbraked(t, []string{"DEDUP_ID_FROM=" + c.from}, func(w *world.World, _ *world.Replica) {
@@ -108,7 +120,8 @@ func TestAHashCoversRouteTypeAndBody(t *testing.T) {
 		w.Broker.Bind("shop", "", world.Queue)
 		w.Broker.Send("shop", world.Queue, story.WithBodyOnly("one"))
 		w.Broker.Send("shop", "another key", story.WithBodyOnly("one"))
-		story.Deliver(w, story.WithBodyOnly("one"), story.WithBodyOnly("two"), amqp.Publishing{Body: []byte("one"), Type: "t"}, amqp.Publishing{Body: []byte("one"), MessageId: "a copy"})
+		story.Deliver(w, story.WithBodyOnly("one"), story.WithBodyOnly("two"),
+			amqp.Publishing{Body: []byte("one"), Type: "t"}, amqp.Publishing{Body: []byte("one"), MessageId: "a copy"})
 		r.WantMetric(`rabbitonce_deliveries_total{outcome="done"}`, 5)
 		r.WantMetric(`rabbitonce_deliveries_total{outcome="duplicate"}`, 1)
 	})

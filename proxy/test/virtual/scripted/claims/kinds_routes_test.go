@@ -92,7 +92,7 @@ func TestALongIDIsComparedLikeAnyOther(t *testing.T) {
 		})
 	}
 
-	runTopicShop(t, "in batches", []string{"FORWARD_BATCH=10"}, func(s *topicShop) {
+	runTopicShop(t, "in batches", []string{"FORWARD_BATCH=10", world.RetryUnknown}, func(s *topicShop) {
 		story.ListOutcomes(s.World)
 		s.Start("first")
 		for _, key := range []string{"order.paid", "order.shipped", "order.paid"} {
@@ -171,7 +171,7 @@ func TestAMessageKeepsItsKindOnEveryWayBack(t *testing.T) {
 		replies   []world.Reply
 		bringBack func(*topicShop)
 	}{
-		"a wait queue": {[]string{"RETRY_BACKOFF=1m"}, []world.Reply{failed, failed, succeeded}, func(*topicShop) {}},
+		"a wait queue": {[]string{"RETRY_BACKOFF=1m", world.Fails500}, []world.Reply{failed, failed, succeeded}, func(*topicShop) {}},
 		"a redrive":    {nil, []world.Reply{refused, succeeded}, func(s *topicShop) { s.run("", "redrive orders") }},
 		"a move":       {nil, []world.Reply{refused, succeeded}, (*topicShop).moveDeadLetters},
 		"an import": {nil, []world.Reply{refused, succeeded}, func(s *topicShop) {
@@ -181,13 +181,13 @@ func TestAMessageKeepsItsKindOnEveryWayBack(t *testing.T) {
 			s.run("", "dead-letters import orders "+backup)
 			s.run("", "redrive orders")
 		}},
-		"an operator's done": {[]string{"FORWARD_ON_UNKNOWN=deadletter"}, []world.Reply{{Drop: true}}, func(s *topicShop) {
+		"an operator's done": {nil, []world.Reply{{Drop: true}}, func(s *topicShop) {
 			s.run("", "dead-letters done orders --all --yes")
 		}},
 		"a job's report": {acceptsJobs, []world.Reply{{Status: 202}}, func(s *topicShop) {
 			s.Job(messageID, 1).WantReport("done", 204)
 		}},
-		"the work queue": {acceptsJobs, []world.Reply{{Status: 202}, succeeded}, func(*topicShop) {
+		"the work queue": {append(acceptsJobs, world.RetryUnknown), []world.Reply{{Status: 202}, succeeded}, func(*topicShop) {
 			time.Sleep(time.Hour) // the job falls silent
 		}},
 	} {
@@ -215,7 +215,7 @@ func TestAMessageKeepsItsKindOnEveryWayBack(t *testing.T) {
 func TestAMessageKeepsItsKindInRejectMode(t *testing.T) {
 	const messageID = "A-1"
 	options := world.Options{
-		Environ:   []string{"DEADLETTER_MODE=reject", "RETRY_BACKOFF=1m"},
+		Environ:   []string{"DEADLETTER_MODE=reject", world.RetryUnknown, "RETRY_BACKOFF=1m"},
 		Arguments: amqp.Table{"x-dead-letter-exchange": "failed"},
 	}
 	failures := map[string][]world.Reply{"rejected": {{Status: 422}}, "published": {{Status: 500}, {Status: 422}}}

@@ -110,7 +110,7 @@ func TestAnotherEventUnderAUsedIDIsKept(t *testing.T) {
 		s.Want("the cure", r.Status().Queues[0].SharedIDs.Cure, "header:__TypeId__+json:/orderId,json:/orderId")
 	})
 
-	runTopicShop(t, "after an operator's done", []string{idFromOrder, "FORWARD_ON_UNKNOWN=deadletter"}, func(s *topicShop) {
+	runTopicShop(t, "after an operator's done", []string{idFromOrder}, func(s *topicShop) {
 		s.Start("first")
 		s.answerFirst("order.paid", world.Reply{Drop: true})
 		s.send("order.paid", orderEvent("A-1", ""))
@@ -121,7 +121,7 @@ func TestAnotherEventUnderAUsedIDIsKept(t *testing.T) {
 		s.WantFinished("conflict")
 	})
 
-	runTopicShop(t, "in batches", []string{idFromOrder, "FORWARD_BATCH=10"}, func(s *topicShop) {
+	runTopicShop(t, "in batches", []string{idFromOrder, "FORWARD_BATCH=10", world.RetryUnknown}, func(s *topicShop) {
 		story.ListOutcomes(s.World)
 		s.Start("first")
 		for _, key := range []string{"order.paid", "order.shipped", "order.paid"} {
@@ -204,7 +204,7 @@ func TestTheFirstRoutingKeyStaysWithItsMessage(t *testing.T) {
 // The broker's dead letters have their time in seconds, so two events must not pass for copies of one.
 func TestRejectedEventsOfOneSecondAreRetriedEach(t *testing.T) {
 	options := world.Options{
-		Environ:   []string{idFromOrder, "DEADLETTER_MODE=reject"},
+		Environ:   []string{idFromOrder, "DEADLETTER_MODE=reject", world.RetryUnknown},
 		Arguments: amqp.Table{"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "failed"},
 	}
 	world.Run(t, options, func(_ *testing.T, w *world.World) {
@@ -286,7 +286,7 @@ func TestTrueDuplicatesAreSkippedUnlessTheirKeyDiffers(t *testing.T) {
 func TestTheFirstRoutingKeyLastsThroughEveryReturn(t *testing.T) {
 	settings := []string{idFromEvent, "FORWARD_URL=http://" + world.ServiceAddress + "/{routing-key}/{json:/orderId}", "RETRY_BACKOFF=30s"}
 
-	runTopicShop(t, "loop, retry, redrive and move", settings, func(s *topicShop) {
+	runTopicShop(t, "loop, retry, redrive and move", append(settings, world.Fails500), func(s *topicShop) {
 		const id = "order.paid+A-1"
 		s.Script(id, world.Reply{Status: 500}, world.Reply{Status: 422}, world.Reply{Status: 422}, world.Reply{})
 		s.sendThroughLoop("order.paid", orderEvent("A-1", ""))
@@ -304,7 +304,7 @@ func TestTheFirstRoutingKeyLastsThroughEveryReturn(t *testing.T) {
 		s.WantFinished("conflict") // the duplicate has the same ID, but not the loop's key
 	})
 
-	runTopicShop(t, "as an ordering key", []string{idFromEvent, "ORDERING=key:routing-key"}, func(s *topicShop) {
+	runTopicShop(t, "as an ordering key", []string{idFromEvent, "ORDERING=key:routing-key", world.RetryUnknown}, func(s *topicShop) {
 		s.Script("order.paid+A-1", world.Reply{Delay: 10 * time.Second})
 		s.sendThroughLoop("order.paid", orderEvent("A-1", ""))
 		s.Start("first")

@@ -20,7 +20,7 @@ func TestUnknownOutcomeOutlivesItsRecord(t *testing.T) {
 		warnings      int
 	}{
 		"every repeat is flagged": {
-			first: 504, warnings: 1,
+			environ: []string{world.RetryUnknown}, first: 504, warnings: 1,
 			want: []string{"a #1 504", "a #1 flagged 401", "a #2 flagged 200"},
 		},
 		"a failure is not flagged": {
@@ -53,7 +53,7 @@ func TestUnknownOutcomeOutlivesItsRecord(t *testing.T) {
 }
 
 func TestARedriveIsFlaggedAfterALostRecord(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{"RETRY_BACKOFF=1m"}}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: []string{"RETRY_BACKOFF=1m", world.RetryUnknown}}, func(_ *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Status: 504}, world.Reply{Status: 422}, world.Reply{})
 		before := w.Start("before", "DEDUP_CONSUMER=blue/orders")
 		w.Publish("a")

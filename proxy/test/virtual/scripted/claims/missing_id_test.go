@@ -95,7 +95,9 @@ func TestPlaceholderValuesAreNoIDs(t *testing.T) {
 	values := []string{zero, "{" + zero + "}", "URN:UUID:" + zero, strings.Repeat("0", 32), "undefined", "NULL", "None", "nil", "NaN", "[object Object]"}
 	for policy, outcome := range map[string]string{"deadletter": "dead_letter", "hash": "done"} {
 		t.Run(policy, func(t *testing.T) {
-			story.RunUnbraked(t, []string{idSources, "DEDUP_ON_MISSING_ID=" + policy, "ORDERING=key:header:x-id"}, func(w *world.World, r *world.Replica) {
+			settings := []string{idSources, "DEDUP_ON_MISSING_ID=" + policy, "ORDERING=key:header:x-id", world.RetryUnknown}
+
+			story.RunUnbraked(t, settings, func(w *world.World, r *world.Replica) {
 				for _, v := range values {
 					for n := range 2 {
 						story.Deliver(w, amqp.Publishing{MessageId: v, Headers: amqp.Table{"x-id": v}, Body: fmt.Appendf(nil, `{"id":%q,"n":%d}`, v, n)})
@@ -109,7 +111,9 @@ func TestPlaceholderValuesAreNoIDs(t *testing.T) {
 }
 
 func TestTheDeadLetterSaysWhyNoIDWasFound(t *testing.T) {
-	story.RunUnbraked(t, []string{"DEDUP_ID_FROM=json:/messageId,header:X-Shopify-Webhook-Id", "LOG_LEVEL=debug"}, func(w *world.World, _ *world.Replica) {
+	settings := []string{"DEDUP_ID_FROM=json:/messageId,header:X-Shopify-Webhook-Id", "LOG_LEVEL=debug"}
+
+	story.RunUnbraked(t, settings, func(w *world.World, _ *world.Replica) {
 		causes := map[string]string{
 			`{"messageId":"a","price":NaN}`: "no JSON at byte 26: NaN",
 			`{"n":1,"MessageId":"private"}`: "there is `MessageId`: case counts",
@@ -137,7 +141,7 @@ func TestAHeaderThatLooksLikeTheIDIsNamedInPlaceOfTheHash(t *testing.T) {
 	const remedy = "set DEDUP_ID_FROM=message-id,header:x-message-id,header:_watermill_message_uuid"
 
 	for header, isNamed := range map[string]bool{"_watermill_message_uuid": true, "customer-uuid": false, "event-id": false} {
-		world.RunCase(t, header, world.Options{Environ: []string{world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
+		world.RunCase(t, header, world.Options{}, func(t *testing.T, w *world.World) {
 			w.Start("first")
 			for n := range 30 {
 				uuid := fmt.Sprintf("5b1c9f0e-8d6a-4a57-9d0e-0c7b8e5f3a%02d", n)

@@ -15,7 +15,7 @@ import (
 )
 
 func TestObserveModeKeepsWhatAnInboxSkips(t *testing.T) {
-	settings := []string{idFromOrder, story.ObserveMode}
+	settings := []string{idFromOrder, story.ObserveMode, world.Fails500}
 	sendBoth := func(s *topicShop, detailOfPaid string) {
 		s.send("order.placed", orderEvent("A-1", ""))
 		s.send("order.paid", orderEvent("A-1", detailOfPaid))
@@ -132,7 +132,7 @@ func TestObserveModeKeepsWhatAnInboxSkips(t *testing.T) {
 		s.WantLogged(1, conflictWarning)
 	})
 
-	runTopicShop(t, "reject mode only warns", append([]string{"DEADLETTER_MODE=reject"}, settings...), func(s *topicShop) {
+	runTopicShop(t, "reject mode only warns", append([]string{"DEADLETTER_MODE=reject", world.RetryUnknown}, settings...), func(s *topicShop) {
 		r := s.Start("first")
 		sendBoth(s, "")
 		time.Sleep(time.Minute)
@@ -184,7 +184,7 @@ func TestACopyWhoseWorkMayBeDoneStaysOutOfTheRemedy(t *testing.T) {
 		}
 	}
 
-	runTopicShop(t, "the first has an unknown outcome", settings, func(s *topicShop) {
+	runTopicShop(t, "the first has an unknown outcome", append(settings, world.RetryUnknown), func(s *topicShop) {
 		r := s.Start("first")
 		loseFirstAnswer(s, "order.placed", s.work)
 		s.send("order.placed", orderEvent("A-1", ""))
@@ -199,7 +199,7 @@ func TestACopyWhoseWorkMayBeDoneStaysOutOfTheRemedy(t *testing.T) {
 		s.wantBooks("order.placed A-1", "order.paid A-1")
 	})
 
-	runTopicShop(t, "the second has an unknown outcome", settings, func(s *topicShop) {
+	runTopicShop(t, "the second has an unknown outcome", append(settings, world.RetryUnknown), func(s *topicShop) {
 		r := s.Start("first")
 		var failed atomic.Bool
 		loseFirstAnswer(s, "order.paid", func(r world.Request) world.Reply {

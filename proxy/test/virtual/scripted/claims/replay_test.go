@@ -32,7 +32,8 @@ func TestASkippedReplayIsReportedAndWorksAfterForget(t *testing.T) {
 		story.PublishThenWait(w, time.Minute, lost...)
 		story.PublishThenWait(w, time.Second, "new")
 		w.WantLogged(1, "many "+story.SkippedInARow)
-		must.Contain(t, w.Command("inspect", world.Queue).Stdout, story.SkippedInARow, "120 in a row", "forget orders --done --ids FILE --dry-run")
+		must.Contain(t, w.Command("inspect", world.Queue).Stdout,
+			story.SkippedInARow, "120 in a row", "forget orders --done --ids FILE --dry-run")
 
 		counted := story.RunWithInput(w, "forget orders --done --since 3m --until 30s --dry-run", "", 0)
 		must.Contain(t, counted, "would forget: 120", "another time: 2")
@@ -58,7 +59,7 @@ func TestForgetKeepsUnfinishedWorkAndLaterSuccesses(t *testing.T) {
 	const list = "message_id\r\ndone\r\nrunning\r\nfailed\r\n"
 
 	for _, selection := range []string{"--since 1h", "--until 2999-01-01", "--ids -"} {
-		world.RunCase(t, selection, world.Options{}, func(t *testing.T, w *world.World) {
+		world.RunCase(t, selection, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World) {
 			w.Script("running", world.Reply{Delay: 20 * time.Second})
 			w.Script("failed", world.Reply{Status: 500}, world.Reply{Status: 500}, world.Reply{Status: 500}, world.Reply{})
 			w.Start("first")

@@ -11,7 +11,7 @@ import (
 // startWithUnrecordedSuccess returns at second 3, when the service has done message a, and the store is down.
 func startWithUnrecordedSuccess(w *world.World) *world.Replica {
 	w.Script("a", world.Reply{Delay: 2 * time.Second, Status: 204})
-	r := w.Start("first", world.DefaultPolicy)
+	r := w.Start("first")
 	w.Publish("a")
 
 	w.Until(time.Second)

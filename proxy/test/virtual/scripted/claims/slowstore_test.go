@@ -78,7 +78,12 @@ func TestASlowStoreAllowsHalfOfTheIdealSpeed(t *testing.T) {
 		{2900 * time.Millisecond, 2, 100},
 	} {
 		name := fmt.Sprintf("%v, %d x %d", c.roundTrip, c.concurrency, c.batch)
-		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
+		var options world.Options
+		if c.batch > 0 {
+			options = options.With(world.RetryUnknown)
+		}
+
+		world.RunCase(t, name, options, func(t *testing.T, w *world.World) {
 			const rounds = 4
 			acceptEachOnce(t, w, time.Millisecond)
 			r := startWithStoreDelay(w, "first", constantDelay(c.roundTrip),
@@ -128,7 +133,7 @@ func TestAStoreWhoseDelayJumpsHarmsNoMessage(t *testing.T) {
 	)
 	for name, settings := range map[string][]string{
 		"single":  {"FORWARD_CONCURRENCY=10"},
-		"batches": {"FORWARD_CONCURRENCY=2", "FORWARD_BATCH=5"},
+		"batches": {"FORWARD_CONCURRENCY=2", "FORWARD_BATCH=5", world.RetryUnknown},
 	} {
 		for _, period := range []time.Duration{time.Millisecond, time.Second, 7 * time.Second} {
 			world.RunCase(t, fmt.Sprint(name, " every ", period), world.Options{Environ: settings}, func(t *testing.T, w *world.World) {
@@ -182,7 +187,7 @@ func TestABatchWaitsForMoreMessagesOnASlowStore(t *testing.T) {
 }
 
 func TestRetriesAndDeadLettersWorkOnASlowStore(t *testing.T) {
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(_ *testing.T, w *world.World) {
 		w.Script("retried", world.Reply{Status: 500}, world.Reply{})
 		w.Script("rejected", world.Reply{Status: 422})
 		r := startWithStoreDelay(w, "first", constantDelay(2*time.Second))
@@ -223,10 +228,10 @@ func TestAStoreIsReportedOnlyWhileItLimitsTheSpeed(t *testing.T) {
 		remedy   string // empty if the store is not the limit
 	}{
 		"concurrency":  {"FORWARD_CONCURRENCY=4", 400, 0, "raise FORWARD_CONCURRENCY (now 4)"},
-		"batches":      {"FORWARD_CONCURRENCY=1 FORWARD_BATCH=8", 400, 0, "raise FORWARD_CONCURRENCY"},
+		"batches":      {"FORWARD_CONCURRENCY=1 FORWARD_BATCH=8 " + world.RetryUnknown, 400, 0, "raise FORWARD_CONCURRENCY"},
 		"prefetch":     {"PREFETCH=4", 200, 0, "raise PREFETCH (now 4)"},
 		"rate":         {"FORWARD_RATE=10", 100, 0, "add replicas"},
-		"ordering":     {"ORDERING=queue", 50, 0, "nearer"},
+		"ordering":     {"ORDERING=queue " + world.RetryUnknown, 50, 0, "nearer"},
 		"short lease":  {"DEDUP_LEASE=1s", 20, 0, "DEDUP_LEASE=8s"},
 		"slow service": {"FORWARD_CONCURRENCY=4", 100, 3 * time.Second, ""},
 		"low rate":     {"FORWARD_RATE=0.5", 50, 0, ""},

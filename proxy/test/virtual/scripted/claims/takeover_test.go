@@ -28,7 +28,7 @@ func TestATakeoverIsReportedOnce(t *testing.T) {
 		"found not done":        {settings: withLookup, lookups: []world.Reply{{Status: http.StatusNotFound}}, next: "post"},
 		"found done at last":    {settings: withLookup, lookups: []world.Reply{inconclusive, inconclusive, {}}, next: "succeed"},
 	} {
-		world.RunCase(t, name, world.Options{}, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, name, world.Options{}.With(world.RetryUnknown), func(_ *testing.T, w *world.World) {
 			w.Script("order", world.Reply{Hang: true}, tc.repeat, world.Reply{})
 			if tc.lookups != nil {
 				w.ScriptLookup("order", tc.lookups...)
@@ -50,7 +50,7 @@ func TestATakeoverIsReportedOnce(t *testing.T) {
 }
 
 func TestObserveModeReportsItsRepeatAfterACrash(t *testing.T) {
-	options := world.Options{Environ: []string{"DEDUP_MODE=observe", world.DefaultPolicy}}
+	options := world.Options{Environ: []string{"DEDUP_MODE=observe"}}
 
 	world.RunCase(t, "the default policy", options, func(_ *testing.T, w *world.World) {
 		w.Script("order", world.Reply{Hang: true}, world.Reply{})
@@ -72,7 +72,7 @@ func TestObserveModeReportsItsRepeatAfterACrash(t *testing.T) {
 
 func TestEachRepeatOfACrashLoopIsReportedBeforeItsAnswer(t *testing.T) {
 	for name, settings := range map[string][]string{"single": nil, "batches": {"FORWARD_BATCH=10"}} {
-		world.RunCase(t, name, world.Options{Environ: settings}, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, name, world.Options{Environ: settings}.With(world.RetryUnknown), func(_ *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Reply{Hang: true}))
 			replica := w.Start("first")
 			w.Publish("order")

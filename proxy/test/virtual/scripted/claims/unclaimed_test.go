@@ -45,7 +45,7 @@ func TestObserveLearnsOnlyFromNewlyPublishedMessages(t *testing.T) {
 }
 
 func TestASuccessThatTheStoreNeverTookIsCountedAtTheEnd(t *testing.T) {
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(_ *testing.T, w *world.World) {
 		w.SetStoreDown(true)
 		w.Script("a", world.Reply{Status: 500}, world.Reply{})
 		w.Publish("a")
@@ -73,7 +73,7 @@ func TestAMessageWithoutAClaimKeepsItsAgeThroughAWaitQueue(t *testing.T) {
 	for _, ordering := range []string{"none", "queue", "key:header:n"} {
 		world.RunCase(t, ordering, world.Options{}, func(_ *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Reply{Status: 503}))
-			w.Start("first", "ORDERING="+ordering, "DEDUP_ON_MISSING_ID=forward", "RETRY_MAX_AGE=30m")
+			w.Start("first", "ORDERING="+ordering, world.RetryUnknown, "DEDUP_ON_MISSING_ID=forward", "RETRY_MAX_AGE=30m")
 			w.PublishTo(world.Queue, republish.DelayedCopy(&broker.Delivery{Headers: amqp.Table{"n": int32(1)}}, time.Now().Add(-time.Hour)))
 			time.Sleep(time.Minute)
 			w.WantRequests("- #1 flagged 503")

@@ -67,9 +67,10 @@ func TestOrdersStayExactHoweverAnEndedSessionIsAnswered(t *testing.T) {
 	}
 }
 
+// It needs retry, because by default a quiet queue also checks its service before each request.
 func TestAnEndedSessionCostsOneAttemptAndNoOutage(t *testing.T) {
 	for name, settings := range map[string][]string{"token": nil, "cookies": withCookies} {
-		runShop(t, name, settings, func(_ *testing.T, w *world.World, app *shop) {
+		runShop(t, name, append(settings, world.RetryUnknown), func(_ *testing.T, w *world.World, app *shop) {
 			app.set(shopHabits{lifetime: time.Minute, unsaid: true})
 			app.start()
 			time.Sleep(time.Minute)
@@ -188,7 +189,7 @@ func TestThePauseAfterALoginDependsOnItsFailure(t *testing.T) {
 		app.wantExact("a")
 	})
 
-	runShop(t, "each refusal of 8 seconds costs 30", nil, func(_ *testing.T, w *world.World, app *shop) {
+	runShop(t, "each refusal of 8 seconds costs 30", []string{world.RetryUnknown}, func(_ *testing.T, w *world.World, app *shop) {
 		app.start()
 
 		for _, id := range []string{"a", "b"} {
@@ -240,7 +241,7 @@ func TestAnOperatorCanEndThePauseOfALogin(t *testing.T) {
 
 func TestOnlyTheServicesOwnFailureRenewsASession(t *testing.T) {
 	for status, renews := range map[int]bool{404: true, 429: false, 500: false, 502: false, 503: false, 504: false} {
-		runShop(t, fmt.Sprint(status), nil, func(_ *testing.T, w *world.World, app *shop) {
+		runShop(t, fmt.Sprint(status), []string{world.RetryUnknown}, func(_ *testing.T, w *world.World, app *shop) {
 			app.start("FORWARD_TIMEOUT=5s")
 			app.set(answering("/me", world.Reply{Status: status}))
 			app.publishEach(40*time.Second, "undone")
@@ -258,7 +259,7 @@ func TestAServerErrorCostsOneLoginInFiveMinutes(t *testing.T) {
 	broken := answering("/me", world.Reply{Status: http.StatusInternalServerError})
 
 	for name, before := range map[string]shopHabits{"from the start": broken, "later": {}} {
-		runShop(t, name, nil, func(_ *testing.T, _ *world.World, app *shop) {
+		runShop(t, name, []string{world.RetryUnknown}, func(_ *testing.T, _ *world.World, app *shop) {
 			app.set(before)
 			app.start("FORWARD_TIMEOUT=5s")
 			app.set(broken)
@@ -412,7 +413,9 @@ func TestALoginServesOtherOptions(t *testing.T) {
 	}
 
 	for _, status := range []int{200, 400, 401} {
-		runShop(t, fmt.Sprint("batches, ", status), []string{"FORWARD_BATCH=10"}, func(_ *testing.T, w *world.World, app *shop) {
+		settings := []string{"FORWARD_BATCH=10", world.RetryUnknown}
+
+		runShop(t, fmt.Sprint("batches, ", status), settings, func(_ *testing.T, w *world.World, app *shop) {
 			habits := working(app, func(r world.Request) world.Reply {
 				for _, entry := range story.EntriesOf(r) {
 					app.orderLocked(world.Request{ID: entry.Key})
@@ -464,7 +467,7 @@ func TestALoginServesOtherOptions(t *testing.T) {
 }
 
 func TestAnErrorStatusCountsAsDoneOnlyWithALiveSession(t *testing.T) {
-	runShop(t, "404", []string{"FORWARD_STATUS_DONE=201,404"}, func(_ *testing.T, w *world.World, app *shop) {
+	runShop(t, "404", []string{"FORWARD_STATUS_DONE=201,404", world.RetryUnknown}, func(_ *testing.T, w *world.World, app *shop) {
 		app.set(shopHabits{denied: world.Always(world.Reply{Status: http.StatusNotFound})})
 		w.Script("gone", world.Reply{Status: http.StatusNotFound})
 		app.start()
@@ -480,7 +483,7 @@ func TestAnErrorStatusCountsAsDoneOnlyWithALiveSession(t *testing.T) {
 func TestAFaultOfTheServiceIsToldFromAWrongPassword(t *testing.T) {
 	broken := world.Reply{Status: http.StatusInternalServerError}
 
-	runShop(t, "a restart repairs it", withCookies, func(_ *testing.T, _ *world.World, app *shop) {
+	runShop(t, "a restart repairs it", append(withCookies, world.RetryUnknown), func(_ *testing.T, _ *world.World, app *shop) {
 		app.start()
 		app.set(answering("/me", broken))
 		app.publishEach(6*time.Minute, "undone")

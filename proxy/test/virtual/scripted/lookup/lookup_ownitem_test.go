@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/deadletters/redrive"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -30,7 +31,7 @@ func TestFindingTheItemOfADeleteOrPatchSettlesNothing(t *testing.T) {
 				w.WantText("the dead letter", fmt.Sprint(dead.Headers), "finding it proves nothing")
 			}
 
-			_, err := w.Redrive(redrive.Options{})
+			_, err := w.Redrive(story.ByReason("unknown-outcome"))
 			w.Want("error", err, nil)
 			time.Sleep(time.Minute)
 

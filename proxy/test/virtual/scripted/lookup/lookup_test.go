@@ -164,8 +164,11 @@ func TestEachUnknownOutcomeHasItsOwnLookup(t *testing.T) {
 			Posts: story.RepliesWith(502, 504), Lookup: story.RepliesWith(404, 404, 204),
 			Requests: []string{"a #1 502", notDone, notDone, "a #2 504", "a lookup 204", "a lookup 204"},
 		},
-		"a failure needs none": {Posts: story.RepliesWith(502, 404, 200), Requests: []string{"a #1 502", notDone, notDone, "a #2 404", "a #3 200"}},
-		"a 500 needs one":      {Posts: story.RepliesWith(500, 200), Requests: []string{"a #1 500", notDone, notDone, "a #2 200"}},
+		"a failure needs none": {
+			Posts:    story.RepliesWith(502, 404, 200),
+			Requests: []string{"a #1 502", notDone, notDone, "a #2 404", "a #3 200"},
+		},
+		"a 500 needs one": {Posts: story.RepliesWith(500, 200), Requests: []string{"a #1 500", notDone, notDone, "a #2 200"}},
 		"beyond FORWARD_UNKNOWN_MAX": {
 			Posts:    story.RepliesWith(502, 504, 502, 200),
 			Requests: []string{"a #1 502", notDone, notDone, "a #2 504", notDone, notDone, "a #3 502", notDone, notDone, "a #4 200"},

@@ -23,7 +23,7 @@ func TestWhatAQueueCostsInCalls(t *testing.T) {
 		idle, quiet, backlog int // beside the messages: in an hour, for 10 messages, for 100
 	}{
 		"the safe minimum": {withFixedToken, 0, 10, 1},
-		"a retry":          {slices.Concat(withFixedToken, []string{"FORWARD_ON_UNKNOWN=retry"}), 0, 0, 0},
+		"a retry":          {slices.Concat(withFixedToken, []string{world.RetryUnknown}), 0, 0, 0},
 		"a search":         {slices.Concat(withFixedToken, searchingByPost), 2, 20, 2},
 	} {
 		runPlainShop(t, name, c.settings, func(_ *testing.T, w *world.World, app *shop) {
@@ -47,7 +47,7 @@ func TestWhatAQueueCostsInCalls(t *testing.T) {
 }
 
 func TestBatchesAndTheirLoginsShareTheRate(t *testing.T) {
-	settings := slices.Concat(loggingInAtTheShop, []string{"FORWARD_BATCH=10", "FORWARD_ON_UNKNOWN=retry", "FORWARD_STATUS_DONE="})
+	settings := slices.Concat(loggingInAtTheShop, []string{"FORWARD_BATCH=10", world.RetryUnknown, "FORWARD_STATUS_DONE="})
 
 	runPlainShop(t, "sessions of a minute", settings, func(_ *testing.T, w *world.World, app *shop) {
 		app.set(shopHabits{lifetime: time.Minute, replace: func(r world.Request) *world.Reply {
@@ -97,10 +97,13 @@ func TestASlowApplicationStartsAndAHangingOneNamesTheTimeLimit(t *testing.T) {
 	}
 }
 
+// It needs retry, because by default a quiet queue also checks its service before each request.
 func TestAFailingHealthCheckAfterARejectionHoldsTheQueue(t *testing.T) {
 	for _, healthStatus := range []int{http.StatusNotFound, 498} {
 		for _, rate := range []string{"0", "1"} {
-			world.RunCase(t, fmt.Sprint(healthStatus, " at rate ", rate), withFixedCookie, func(_ *testing.T, w *world.World) {
+			options := withFixedCookie.With(world.RetryUnknown)
+
+			world.RunCase(t, fmt.Sprint(healthStatus, " at rate ", rate), options, func(_ *testing.T, w *world.World) {
 				w.Start("first", "FORWARD_RATE="+rate, "FORWARD_CONCURRENCY=1")
 				time.Sleep(5 * time.Second)
 
@@ -229,7 +232,7 @@ func TestTheChecksOfAStoppingServiceTakeNoTurn(t *testing.T) {
 func TestAMessageAwaitsItsTurnAfterACheckWithoutAClaim(t *testing.T) {
 	for name, settings := range map[string][]string{
 		"a health check": withFixedToken,
-		"a login":        slices.Concat(loggingInAtTheShop, []string{"FORWARD_ON_UNKNOWN=retry"}),
+		"a login":        slices.Concat(loggingInAtTheShop, []string{world.RetryUnknown}),
 	} {
 		runPlainShop(t, name, settings, func(_ *testing.T, w *world.World, app *shop) {
 			if name == "a login" {

@@ -36,7 +36,7 @@ func TestWithASessionALimitedHealthPathIsNamedUntilItPasses(t *testing.T) {
 		"a cookie": slices.Concat(withFixedToken, []string{"FORWARD_HEADERS=cookie: sid=fixed"}),
 	} {
 		runPlainShop(t, name, settings, func(_ *testing.T, w *world.World, app *shop) {
-			r := app.start("FORWARD_RATE=10", "FORWARD_ON_UNKNOWN=retry")
+			r := app.start("FORWARD_RATE=10", world.RetryUnknown)
 			warns := func() bool { return strings.Contains(story.StatusPageOf(r), limitedHealthWarning) }
 			app.publishEach(time.Second, "first")
 
@@ -55,7 +55,7 @@ func TestWithASessionALimitedHealthPathIsNamedUntilItPasses(t *testing.T) {
 
 func TestALimitedHealthPathDoesNotHideTheEndOfAFixedToken(t *testing.T) {
 	runPlainShop(t, "it is answered with 400", withFixedToken, func(_ *testing.T, w *world.World, app *shop) {
-		app.start("FORWARD_RATE=10", "FORWARD_ON_UNKNOWN=retry")
+		app.start("FORWARD_RATE=10", world.RetryUnknown)
 		app.publishEach(time.Second, "first")
 
 		limited := answering("/me", story.LimitedFor("30"))
@@ -71,7 +71,7 @@ func TestALimitedHealthPathDoesNotHideTheEndOfAFixedToken(t *testing.T) {
 
 func TestALimitedHealthPathForWhichNothingWaitsCausesNoWarning(t *testing.T) {
 	runPlainShop(t, "one rejection", loggingInAtTheShop, func(_ *testing.T, w *world.World, app *shop) {
-		app.start("FORWARD_RATE=10", "FORWARD_ON_UNKNOWN=retry")
+		app.start("FORWARD_RATE=10", world.RetryUnknown)
 		app.publishEach(time.Second, "first")
 		app.set(answering("/me", story.LimitedFor("60")))
 		app.publishEach(5*time.Second, "declined")

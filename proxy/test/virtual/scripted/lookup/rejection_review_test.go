@@ -71,6 +71,7 @@ func TestADeclinedMessageIsSentOnce(t *testing.T) {
 	}
 }
 
+// It needs retry, because by default a quiet queue also checks its service before each request.
 func TestConcurrentRejectionsShareTheirHealthChecks(t *testing.T) {
 	for name, c := range map[string]struct {
 		health world.Reply
@@ -79,7 +80,7 @@ func TestConcurrentRejectionsShareTheirHealthChecks(t *testing.T) {
 		"it hangs":                               {world.Reply{Hang: true}, 1},
 		"it passes, but began before the others": {world.Reply{Delay: time.Second}, 2},
 	} {
-		world.RunCase(t, name, withFixedCookie, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, name, withFixedCookie.With(world.RetryUnknown), func(_ *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Reply{Status: http.StatusCreated}))
 			w.Start("first", "FORWARD_CONCURRENCY=8")
 			w.Publish(world.IDs("good", 30)...)

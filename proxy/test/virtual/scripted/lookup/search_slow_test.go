@@ -252,7 +252,7 @@ func TestANodeThatAnswers504MakesNoDeadLetters(t *testing.T) {
 }
 
 func TestOnlyASearchLengthensTheWaitAfterASlowRequest(t *testing.T) {
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.RetryUnknown), func(_ *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Hang: true}, world.Reply{Status: http.StatusNoContent})
 		w.Start("first")
 		w.Publish("a")

@@ -43,6 +43,7 @@ func TestTheSecretsOfAWebhookAreShownNowhere(t *testing.T) {
 		return world.Reply{Status: http.StatusUnprocessableEntity, Body: "refused " + r.Path + " of " + r.Header.Get("X-Token")}
 	}
 	redirect := func(r world.Request) world.Reply { return story.SeeOther(r.Path + "/") }
+	const batches = "FORWARD_BATCH=10 " + world.RetryUnknown
 	entry := world.Reply{Body: `[{"key":"a","outcome":"reject","error":"bad s3cret-token"}]`}
 
 	for name, c := range map[string]struct {
@@ -50,12 +51,12 @@ func TestTheSecretsOfAWebhookAreShownNowhere(t *testing.T) {
 		setting, want string
 	}{
 		"an echo":             {echo, inFile(t, "FORWARD_HEALTH_PATH", "/s3cret-path/me?key=s3cret-key"), "refused /*** of ***"},
-		"a broken connection": {world.Always(world.Reply{Drop: true}), "FORWARD_UNKNOWN_MAX=0", "post to http://service:8080/***"},
+		"a broken connection": {world.Always(world.Reply{Drop: true}), "", "post to http://service:8080/***"},
 		"a redirect":          {redirect, "RETRY_MAX_ATTEMPTS=1", "redirect to /***/"},
-		"a refused batch":     {echo, "FORWARD_BATCH=10", "refused /*** of ***"},
-		"an entry of a batch": {world.Always(entry), "FORWARD_BATCH=10", `"error":"bad ***"`},
+		"a refused batch":     {echo, batches, "refused /*** of ***"},
+		"an entry of a batch": {world.Always(entry), batches, `"error":"bad ***"`},
 	} {
-		environ := []string{"FORWARD_URL=", webhook, "FORWARD_HEADERS=X-Token: s3cret-token", c.setting}
+		environ := append([]string{"FORWARD_URL=", webhook, "FORWARD_HEADERS=X-Token: s3cret-token"}, strings.Fields(c.setting)...)
 
 		world.RunCase(t, name, world.Options{Environ: environ}, func(t *testing.T, w *world.World) {
 			w.Handle(c.handler)
@@ -156,7 +157,7 @@ func TestATokenInAnyPathOfTheServiceIsShownNowhere(t *testing.T) {
 			"FORWARD_HEADERS=Authorization: Bearer {login-token}", "FORWARD_HEALTH_PATH=/me", "FORWARD_STATUS_DONE=204",
 		},
 	} {
-		environ := append([]string{world.DefaultPolicy, "FORWARD_URL=" + service + "/v2/bot17:s3cret%2Bof-the-hook/send"}, settings...)
+		environ := append([]string{"FORWARD_URL=" + service + "/v2/bot17:s3cret%2Bof-the-hook/send"}, settings...)
 
 		world.RunCase(t, name, world.Options{Environ: environ}, func(t *testing.T, w *world.World) {
 			quoteAll := func(status int) func(world.Request) world.Reply {

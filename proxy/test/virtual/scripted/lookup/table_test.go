@@ -159,7 +159,7 @@ func TestTableDeadLettersWhatItCannotSettle(t *testing.T) {
 
 func TestTableIsExaminedBeforeTheFirstMessage(t *testing.T) {
 	world.Run(t, withTable, func(t *testing.T, w *world.World) {
-		unused := w.Start("unused", "FORWARD_ON_UNKNOWN=retry")
+		unused := w.Start("unused", world.RetryUnknown)
 		w.Until(time.Second)
 		w.Want("connections to a table that is not used", len(w.Net.Legs("", world.TableAddress)), 0)
 		unused.Kill()

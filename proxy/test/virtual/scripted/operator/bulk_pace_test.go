@@ -29,7 +29,7 @@ func TestADiscardFromADistantBrokerTakesAtMostThreeExports(t *testing.T) {
 }
 
 func TestARetryLeavesHalfOfTheRateToLiveMessages(t *testing.T) {
-	options := world.Options{Environ: []string{"FORWARD_ON_UNKNOWN=retry", "FORWARD_RATE=10"}}
+	options := world.Options{Environ: []string{world.RetryUnknown, "FORWARD_RATE=10"}}
 
 	withEachBulkRetry(t, options, func(t *testing.T, w *world.World, retry bulkRetry) {
 		w.Declare(world.DeadLetterQueue, nil)
@@ -49,7 +49,7 @@ func TestARetryLeavesHalfOfTheRateToLiveMessages(t *testing.T) {
 }
 
 func TestTheDefaultRateOfARetryCountsBatches(t *testing.T) {
-	options := world.Options{Environ: []string{"FORWARD_ON_UNKNOWN=retry", "FORWARD_RATE=1", "FORWARD_BATCH=20"}}
+	options := world.Options{Environ: []string{world.RetryUnknown, "FORWARD_RATE=1", "FORWARD_BATCH=20"}}
 
 	withEachBulkRetry(t, options, func(_ *testing.T, w *world.World, retry bulkRetry) {
 		w.Declare(world.DeadLetterQueue, nil)

@@ -66,7 +66,7 @@ func startWithOptions(w *world.World, args, options []string) func() (string, bo
 
 // withEachBulkRetry runs a test for both commands and the route, under the default policy unless options name another.
 func withEachBulkRetry(t *testing.T, options world.Options, test func(*testing.T, *world.World, bulkRetry)) {
-	settings := []string{world.DefaultPolicy, "FORWARD_BRAKE_AFTER=0", "DEDUP_RETENTION=1h", "RETRY_MAX_AGE=30m"}
+	settings := []string{"FORWARD_BRAKE_AFTER=0", "DEDUP_RETENTION=1h", "RETRY_MAX_AGE=30m"}
 	options.Environ = append(settings, options.Environ...)
 	for name, retry := range bulkRetries {
 		world.RunCase(t, name, options, func(t *testing.T, w *world.World) { test(t, w, retry) })
@@ -387,7 +387,7 @@ func TestCountsAreTrueAfterALostAck(t *testing.T) {
 }
 
 func TestListsShowWhichDeadLettersHaveSucceededSince(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy, "FORWARD_BRAKE_AFTER=0"}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: []string{"FORWARD_BRAKE_AFTER=0"}}, func(t *testing.T, w *world.World) {
 		w.Start("first")
 		rejectThenResend(w, "resent")
 		w.Script("invalid", world.Reply{Status: 422})
@@ -415,7 +415,7 @@ func TestListsShowWhichDeadLettersHaveSucceededSince(t *testing.T) {
 }
 
 func TestTheStepsForAnUnknownOutcomeRefuseAnIDOfTwoEvents(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Declare(world.DeadLetterQueue, nil)
 		for _, body := range []string{"paid", "shipped"} {
 			w.PublishTo(world.DeadLetterQueue, amqp.Publishing{MessageId: "a", Body: []byte(body), Headers: amqp.Table{

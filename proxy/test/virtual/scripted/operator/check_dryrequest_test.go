@@ -110,7 +110,7 @@ func TestCheckNamesTheHealthPathIfTheAddressHangsUp(t *testing.T) {
 
 func TestAPlainCheckDoesNotRunAFunctionThatServesEveryPath(t *testing.T) {
 	for _, healthPath := range []string{"", "/_/health"} {
-		options := world.Options{Environ: []string{world.DefaultPolicy, "FORWARD_HEALTH_PATH=" + healthPath}}
+		options := world.Options{Environ: []string{"FORWARD_HEALTH_PATH=" + healthPath}}
 
 		world.RunCase(t, "health path "+healthPath, options, func(t *testing.T, w *world.World) {
 			var runs atomic.Int64

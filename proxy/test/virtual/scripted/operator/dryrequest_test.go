@@ -26,7 +26,7 @@ func TestTheDryRequestIsNotSentWhileASettingIsInvalid(t *testing.T) {
 }
 
 func TestCheckSaysWhatMayBeResentWithoutSendingAMessage(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy, "FORWARD_HEALTH_PATH=/up"}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: []string{"FORWARD_HEALTH_PATH=/up"}}, func(t *testing.T, w *world.World) {
 		w.HandleGet(world.Always(world.Reply{Status: http.StatusOK, Header: http.Header{"Server": {"nginx"}}}))
 
 		for _, c := range []struct {

@@ -11,7 +11,7 @@ import (
 
 func TestAHookFromOutsideThePodStopsNothing(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		r := w.Start("first", world.DefaultPolicy)
+		r := w.Start("first")
 		hook := make(chan error, 1)
 		go func() { hook <- r.AwaitDrain(t.Context()) }()
 
@@ -33,7 +33,7 @@ func TestAHookFromOutsideThePodWaitsForItsDrain(t *testing.T) {
 	} {
 		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
 			w.Script("a", world.Reply{Delay: 30 * time.Second})
-			r := w.Start("first", world.DefaultPolicy)
+			r := w.Start("first")
 			w.Publish("a")
 			w.Until(time.Second)
 
@@ -54,7 +54,7 @@ func TestAHookFromOutsideThePodWaitsForItsDrain(t *testing.T) {
 
 func TestAHookFromOutsideThePodDoesNotProlongADrain(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
-		r := w.Start("first", world.DefaultPolicy)
+		r := w.Start("first")
 		w.Until(time.Second)
 		r.Command("drain")
 		w.Want("the hook's error", r.AwaitDrain(t.Context()), nil)
@@ -69,7 +69,7 @@ func TestAHookFromOutsideThePodDoesNotProlongADrain(t *testing.T) {
 func TestAHookFromInsideThePodPausesUntilTwoMinutesAfterTheLastAnswer(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Delay: 3 * time.Minute})
-		r := w.Start("first", world.DefaultPolicy, "FORWARD_TIMEOUT=4m")
+		r := w.Start("first", "FORWARD_TIMEOUT=4m")
 		w.Publish("a")
 		w.Until(time.Second)
 

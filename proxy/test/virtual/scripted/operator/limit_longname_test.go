@@ -33,7 +33,7 @@ func addDeadLettersOf(w *world.World, queue string, n int) {
 	w.Declare(queue+".dead", nil)
 	for _, id := range world.IDs("order", n) {
 		m := world.Message(id)
-		m.Headers = amqp.Table{"x-rabbitonce-queue": queue, "x-rabbitonce-reason": "rejected"}
+		m.Headers = story.JustRejected(queue)
 		w.PublishTo(queue+".dead", m)
 	}
 }

@@ -65,7 +65,7 @@ func TestAPauseEndsWithItsProcess(t *testing.T) {
 }
 
 func TestAPauseKeepsTheAttemptsAndTheBackoff(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Status: 500}, world.Reply{})
 		r := w.Start("first", "RETRY_BACKOFF=5s")
 		w.Publish("a")
@@ -84,7 +84,7 @@ func TestPausesKeepTheOrder(t *testing.T) {
 	for _, ordering := range []string{"queue", "key:header:customer"} {
 		world.RunCase(t, ordering, world.Options{Arguments: amqp.Table{"x-single-active-consumer": true}}, func(t *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Reply{Delay: time.Second}))
-			r := w.Start("first", "ORDERING="+ordering)
+			r := w.Start("first", "ORDERING="+ordering, world.RetryUnknown)
 			orders := world.IDs("order", 30)
 			for _, id := range orders {
 				w.PublishTo(world.Queue, amqp.Publishing{MessageId: id, Headers: amqp.Table{"customer": "one"}})

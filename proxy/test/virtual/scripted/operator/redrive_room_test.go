@@ -132,7 +132,7 @@ func addSizedDeadLetters(w *world.World, prefix string, n, size int) []string {
 func sizedDeadLetter(id string, size int) amqp.Publishing {
 	m := world.Message(id)
 	m.Body = make([]byte, size)
-	m.Headers = amqp.Table{"x-rabbitonce-queue": world.Queue, "x-rabbitonce-reason": "rejected"}
+	m.Headers = story.JustRejected(world.Queue)
 	return m
 }
 

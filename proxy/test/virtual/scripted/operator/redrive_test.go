@@ -15,7 +15,7 @@ import (
 )
 
 func TestRedriveStartsEveryReasonAnew(t *testing.T) {
-	settings := []string{"RETRY_MAX_ATTEMPTS=2", "RETRY_BACKOFF=10s", "RETRY_MAX_AGE=15s", "FORWARD_ON_UNKNOWN=deadletter", "FORWARD_BRAKE_AFTER=0"}
+	settings := []string{"RETRY_MAX_ATTEMPTS=2", "RETRY_BACKOFF=10s", "RETRY_MAX_AGE=15s", "FORWARD_BRAKE_AFTER=0"}
 	world.Run(t, world.Options{Environ: settings}, func(t *testing.T, w *world.World) {
 		w.Handle(func(r world.Request) world.Reply {
 			return map[string]world.Reply{"rejected": {Status: 400}, "exhausted": {Status: 404}, "old": {Status: 503}, "unknown": {Drop: true}}[r.ID]
@@ -83,7 +83,8 @@ func TestRedriveKeepsItsRateAndOrderAndShowsProgress(t *testing.T) {
 			})
 		}
 		both.Wait()
-		w.Want("the queue after two runs at once", slices.Sorted(slices.Values(story.IDsInQueue(w, world.Queue))), slices.Sorted(slices.Values(all)))
+		queued := story.IDsInQueue(w, world.Queue)
+		w.Want("the queue after two runs at once", slices.Sorted(slices.Values(queued)), slices.Sorted(slices.Values(all)))
 		w.WantDeadLetters()
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,9 +20,11 @@ import (
 )
 
 func TestAllReplicasObeyAPauseFromTheirStart(t *testing.T) {
-	for _, setting := range []string{"DEDUP_MODE=enforce", "DEDUP_MODE=observe", "DEDUP_ON_STORE_DOWN=forward", "ORDERING=queue"} {
+	const ordered = "ORDERING=queue " + world.RetryUnknown
+
+	for _, setting := range []string{"DEDUP_MODE=enforce", "DEDUP_MODE=observe", "DEDUP_ON_STORE_DOWN=forward", ordered} {
 		t.Run(setting, func(t *testing.T) {
-			story.RunWithOperator(t, world.Options{Environ: []string{setting, "READY_REQUIRES=broker"}}, func(w story.AllReplicas) {
+			story.RunWithOperator(t, world.Options{Environ: strings.Fields(setting + " READY_REQUIRES=broker")}, func(w story.AllReplicas) {
 				since := time.Now()
 				w.Pause(replicas.PauseOptions{Reason: "migration"})
 				w.Publish("a")
@@ -217,7 +220,7 @@ func TestAllReplicasKeepAnExpiringQueueAlive(t *testing.T) {
 
 func TestAllReplicasKeepTheOrderWithoutAHandOver(t *testing.T) {
 	options := world.Options{
-		Environ:   []string{"ORDERING=queue"},
+		Environ:   []string{"ORDERING=queue", world.RetryUnknown},
 		Broker:    fakebroker.Options{Version: "4.3.6"},
 		Arguments: amqp.Table{"x-single-active-consumer": true},
 	}

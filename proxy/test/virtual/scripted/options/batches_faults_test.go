@@ -103,7 +103,7 @@ func TestACrashMakesAWholeBatchUnknown(t *testing.T) {
 		story.WantBatches(w, "a b c", "d", "e", "c#2!")
 		w.WantFinished()
 	})
-	story.RunBatches(t, "lookup", story.BatchOptions("FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL="+world.LookupURL), func(w *world.World, r *world.Replica) {
+	story.RunBatches(t, "lookup", story.BatchOptions(story.WithLookup...), func(w *world.World, r *world.Replica) {
 		w.ScriptLookup("a", world.Reply{})
 		crash(w, r)
 		story.WantBatches(w, "a b c", "d", "e", "b#2", "c#2")

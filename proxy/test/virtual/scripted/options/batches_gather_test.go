@@ -55,7 +55,9 @@ func TestDuplicatesAndConflictsGiveTheirSeatsUp(t *testing.T) {
 		r.WantMetric(`rabbitonce_deliveries_total{outcome="duplicate"}`, 2)
 		w.WantFinished()
 	})
-	story.RunBatches(t, "a few bad messages are no failures in a row", story.BatchOptions("FORWARD_BODY=json:/order"), func(w *world.World, _ *world.Replica) {
+	options := story.BatchOptions("FORWARD_BODY=json:/order")
+
+	story.RunBatches(t, "a few bad messages are no failures in a row", options, func(w *world.World, _ *world.Replica) {
 		order := []byte(`{"order":7}`)
 		for _, id := range []string{"filler-0", "filler-1"} { // the first filler has no order
 			w.PublishTo(world.Queue, withBody(id, order))

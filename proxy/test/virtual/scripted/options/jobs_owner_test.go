@@ -116,7 +116,7 @@ func TestNoJobStartsBeforeTheEarlierOnesAreKnown(t *testing.T) {
 
 // As after a reboot. The dead jobs say nothing about the service that runs now, so they do not turn the brake on.
 func TestJobsThatDiedWithTheirSidecarFreeTheirSlotsAfterTheSilence(t *testing.T) {
-	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs.With(world.RetryUnknown), func(t *testing.T, w *world.World) {
 		settings := []string{"FORWARD_WORK_CONCURRENCY=4", "FORWARD_BRAKE_AFTER=3"}
 		w.Handle(world.Always(world.Accept))
 		r := w.Start("first", settings...)
@@ -200,7 +200,7 @@ func TestASilentJobIsAnnouncedOnce(t *testing.T) {
 		"looked up":                      {[]string{"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=" + world.LookupURL}, true},
 		"taken from an owner that lives": {nil, false},
 	} {
-		world.RunCase(t, name, story.WithJobs, func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, story.WithJobs.With(world.RetryUnknown), func(t *testing.T, w *world.World) {
 			w.Handle(world.AcceptFirst)
 			owner := w.Start("owner", c.settings...)
 			w.Publish("a")

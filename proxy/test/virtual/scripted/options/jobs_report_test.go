@@ -88,7 +88,7 @@ func TestJobReportsToAnotherReplica(t *testing.T) {
 }
 
 func TestSilentJobCanReportOnlySuccessBesideItsRepeat(t *testing.T) {
-	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs.With(world.RetryUnknown), func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Accept))
 		first := w.Start("first")
 		w.Publish("a")
@@ -115,7 +115,7 @@ func TestLateSuccessOfAJobSparesItsRedrive(t *testing.T) {
 		"too old":      {"FORWARD_WORK_MAX=5m", "RETRY_MAX_AGE=6m"},
 		"last attempt": {"RETRY_MAX_ATTEMPTS=1"},
 	} {
-		world.RunCase(t, name, story.WithJobs, func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, story.WithJobs.With(world.RetryUnknown), func(t *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Accept))
 			r := w.Start("first", settings...)
 			w.Publish("a")
@@ -154,7 +154,7 @@ func TestJobsCountFailuresButNotDeferrals(t *testing.T) {
 
 // The message outlasts the broker's consumer timeout of 30 minutes as well.
 func TestJobThatKeepsReportingEndsAtWorkMax(t *testing.T) {
-	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs.With(world.RetryUnknown), func(t *testing.T, w *world.World) {
 		w.Handle(world.AcceptFirst)
 		r := w.Start("first", "FORWARD_WORK_MAX=1h")
 		w.Publish("a")
@@ -176,7 +176,7 @@ func TestJobThatKeepsReportingEndsAtWorkMax(t *testing.T) {
 func TestJobsAreAcceptedOnlyWhereOffered(t *testing.T) {
 	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Status: 202}))
-		w.Start("first", "FORWARD_STATUS_ACCEPTED=202", "DEDUP_ON_MISSING_ID=forward", "FORWARD_ON_UNKNOWN=deadletter")
+		w.Start("first", "FORWARD_STATUS_ACCEPTED=202", "DEDUP_ON_MISSING_ID=forward")
 		w.Publish("")
 		w.Until(5 * time.Second)
 		w.Want("Delivery-Report", w.Job("", 1).URL, "")

@@ -45,7 +45,7 @@ func TestJobSurvivesARestart(t *testing.T) {
 func TestJobsSurviveALostAnswer(t *testing.T) {
 	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
 		replies := map[string]world.Reply{"closed": {Drop: true}, "timeout": {Hang: true}, "502": {Status: 502}, "504": {Status: 504}}
-		r := w.Start("first", "FORWARD_ON_UNKNOWN=deadletter")
+		r := w.Start("first")
 		for id, reply := range replies {
 			w.Script(id, reply)
 			w.Publish(id)
@@ -64,7 +64,7 @@ func TestJobsSurviveALostAnswer(t *testing.T) {
 }
 
 func TestJobsSurviveAStoreOutageUnlessTheirRecordIsLost(t *testing.T) {
-	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs.With(world.RetryUnknown), func(t *testing.T, w *world.World) {
 		w.Handle(world.AcceptFirst)
 		r := w.Start("first")
 		w.Publish("kept", "lost")
@@ -83,7 +83,7 @@ func TestJobsSurviveAStoreOutageUnlessTheirRecordIsLost(t *testing.T) {
 }
 
 func TestJobOfAStoppedServiceFreesItsSlotAndIsRepeatedAfterItsSilence(t *testing.T) {
-	world.Run(t, story.WithJobs, func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithJobs.With(world.RetryUnknown), func(t *testing.T, w *world.World) {
 		w.Script("a", world.Accept, world.Reply{})
 		r := w.Start("first")
 		w.Publish("a")

@@ -13,7 +13,7 @@ import (
 
 const orderAtRisk = "another consumer can break the order of this queue"
 
-var orderedWithAPI = []string{"ORDERING=queue", "RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress}
+var orderedWithAPI = []string{"ORDERING=queue", world.RetryUnknown, "RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress}
 
 func TestAnOrderedQueueWarnsWhileItHasOtherConsumers(t *testing.T) {
 	world.Run(t, world.Options{Environ: orderedWithAPI}, func(t *testing.T, w *world.World) {

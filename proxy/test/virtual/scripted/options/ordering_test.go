@@ -180,7 +180,9 @@ func TestOrderedQueueIsHandedOverWhenItsServiceStops(t *testing.T) {
 }
 
 func TestOrderedQueueIsNotHandedOverNearItsDeliveryLimit(t *testing.T) {
-	world.Run(t, story.OrderedBy("queue", amqp.Table{"x-single-active-consumer": true, "x-delivery-limit": int64(5)}), func(t *testing.T, w *world.World) {
+	options := story.OrderedBy("queue", amqp.Table{"x-single-active-consumer": true, "x-delivery-limit": int64(5)})
+
+	world.Run(t, options, func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Status: 503})
 		w.Publish("a", "b", "c")
 		active := w.Start("first")
@@ -265,7 +267,9 @@ func TestOrderedQueueContinuesWithoutTheStore(t *testing.T) {
 }
 
 func TestOrderedQueueIsDeclaredWithASingleActiveConsumer(t *testing.T) {
-	world.Run(t, world.Options{NoQueue: true, Broker: fakebroker.Options{Version: "4.3.6"}}, func(t *testing.T, w *world.World) {
+	options := world.Options{NoQueue: true, Broker: fakebroker.Options{Version: "4.3.6"}}.With(world.RetryUnknown)
+
+	world.Run(t, options, func(t *testing.T, w *world.World) {
 		w.Start("first", "ORDERING=queue", "RABBITMQ_DECLARE=true")
 		time.Sleep(time.Second)
 		w.Want("queues", w.Broker.Queues(), []string{world.Queue})
@@ -298,7 +302,7 @@ func TestWhichMessagesShareAnOrderingKey(t *testing.T) {
 		"another body":  {"key:hash", elsewhere("x"), elsewhere("y"), false},
 		"another route": {"key:hash", elsewhere("x"), message{Body: []byte("x")}, false},
 	} {
-		world.RunCase(t, name, world.Options{}, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, name, world.Options{}.With(world.RetryUnknown), func(_ *testing.T, w *world.World) {
 			w.Script("a", world.Reply{Status: 500}, world.Reply{Delay: time.Second})
 			w.Start("first", "ORDERING="+c.ordering, "RETRY_BACKOFF=1m")
 			c.first.MessageId, c.second.MessageId = "a", "b"
@@ -314,7 +318,9 @@ func TestWhichMessagesShareAnOrderingKey(t *testing.T) {
 // Another queue's failure can close a shared connection, and an ordered queue has no remedy for what that costs.
 func TestOrderedQueuesShareNoConnection(t *testing.T) {
 	for ordering, shares := range map[string]bool{"none": true, "queue": false} {
-		world.RunCase(t, ordering, world.Options{Environ: []string{"QUEUES=a,b,c,d,e", "ORDERING=" + ordering}}, func(_ *testing.T, w *world.World) {
+		options := world.Options{Environ: []string{"QUEUES=a,b,c,d,e", "ORDERING=" + ordering, world.RetryUnknown}}
+
+		world.RunCase(t, ordering, options, func(_ *testing.T, w *world.World) {
 			r := w.Start("first")
 			time.Sleep(time.Second)
 			most := 0

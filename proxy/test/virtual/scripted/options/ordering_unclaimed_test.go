@@ -14,7 +14,7 @@ import (
 func TestPauseOfAnOrderedQueueKeepsAttemptsWithoutAClaim(t *testing.T) {
 	options := world.Options{
 		Arguments: story.SingleActive,
-		Environ:   []string{"ORDERING=queue", "DEDUP_ON_MISSING_ID=forward", "RETRY_BACKOFF=1m", "RETRY_MAX_ATTEMPTS=2"},
+		Environ:   []string{"ORDERING=queue", world.RetryUnknown, "DEDUP_ON_MISSING_ID=forward", "RETRY_BACKOFF=1m", "RETRY_MAX_ATTEMPTS=2"},
 	}
 
 	world.Run(t, options, func(t *testing.T, w *world.World) {

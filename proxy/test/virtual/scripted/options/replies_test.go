@@ -18,7 +18,7 @@ import (
 const replyFailed = "a reply failed"
 
 func TestTheAnswerBecomesTheReply(t *testing.T) {
-	world.Run(t, story.WithReplies, func(_ *testing.T, w *world.World) {
+	world.Run(t, story.WithReplies.With(world.Fails500), func(_ *testing.T, w *world.World) {
 		r := story.StartReplying(w)
 		w.Script("a", world.Reply{Status: http.StatusInternalServerError, Body: "error"}, world.Reply{
 			Status: http.StatusCreated,
@@ -271,7 +271,7 @@ func TestASuccessThatALookupFindsHasNoReply(t *testing.T) {
 }
 
 func TestAnOrderedQueueRepliesInOrder(t *testing.T) {
-	world.Run(t, story.WithReplies, func(_ *testing.T, w *world.World) {
+	world.Run(t, story.WithReplies.With(world.RetryUnknown), func(_ *testing.T, w *world.World) {
 		story.StartReplying(w, "ORDERING=queue")
 		ids := world.IDs("call", 30)
 

@@ -93,8 +93,13 @@ func TestTheHeadersFileIsReadAgain(t *testing.T) {
 }
 
 func TestAHeaderInAnotherCaseIsPointedOut(t *testing.T) {
-	story.RunUnbraked(t, []string{"FORWARD_URL=http://" + world.ServiceAddress + "/{header:Shop}?t={header:Topic}"}, func(w *world.World, _ *world.Replica) {
-		story.Deliver(w, amqp.Publishing{MessageId: "path", Headers: amqp.Table{"shop": "a"}}, amqp.Publishing{MessageId: "query", Headers: amqp.Table{"Shop": "a", "topic": "b"}})
+	settings := []string{"FORWARD_URL=http://" + world.ServiceAddress + "/{header:Shop}?t={header:Topic}"}
+
+	story.RunUnbraked(t, settings, func(w *world.World, _ *world.Replica) {
+		story.Deliver(w,
+			amqp.Publishing{MessageId: "path", Headers: amqp.Table{"shop": "a"}},
+			amqp.Publishing{MessageId: "query", Headers: amqp.Table{"Shop": "a", "topic": "b"}},
+		)
 		w.WantText("the dead letter's line", fmt.Sprint(w.Logged("dead letter")), "there is shop: case counts")
 		w.WantText("the log", fmt.Sprint(w.Logs()), "{header:Topic}", "there is topic: case counts")
 	})
@@ -131,7 +136,7 @@ func TestEachQueueUsesItsOwnSettings(t *testing.T) {
 	story.RunUnbraked(t, []string{
 		"QUEUES= orders , eu.bills,", "PREFETCH=5000", own + "PREFETCH=3", own + "FORWARD_CONCURRENCY=1", own + "DEDUP_ID_FROM=json:/id",
 		own + "FORWARD_URL=http://" + world.ServiceAddress + "/own/{queue}", own + "DEADLETTER_QUEUE=own.dead",
-		own + "RETRY_MAX_ATTEMPTS=9", "RABBITONCE_" + own + "RETRY_MAX_ATTEMPTS=2",
+		own + "RETRY_MAX_ATTEMPTS=9", "RABBITONCE_" + own + "RETRY_MAX_ATTEMPTS=2", own + world.Fails500,
 	}, func(w *world.World, r *world.Replica) {
 		w.Script("bad", world.Reply{Status: 500})
 		m := amqp.Publishing{MessageId: "m", Body: []byte(`{"id": "j"}`)}

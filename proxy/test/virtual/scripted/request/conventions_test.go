@@ -89,7 +89,8 @@ func TestASpringBatchIsPointedOut(t *testing.T) {
 		story.Deliver(w, amqp.Publishing{MessageId: "single", Headers: amqp.Table{"__TypeId__": "Order"}})
 		w.WantLogged(0, "a message is a Spring batch")
 		for _, id := range []string{"a", "b"} {
-			story.Deliver(w, amqp.Publishing{MessageId: id, Headers: amqp.Table{"springBatchFormat": "lengthHeader4"}, Body: []byte("\x00\x00\x00\x02{}")})
+			headers := amqp.Table{"springBatchFormat": "lengthHeader4"}
+			story.Deliver(w, amqp.Publishing{MessageId: id, Headers: headers, Body: []byte("\x00\x00\x00\x02{}")})
 		}
 		w.WantLogged(1, "a message is a Spring batch", "level=WARN")
 	})

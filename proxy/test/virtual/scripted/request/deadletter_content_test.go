@@ -37,7 +37,7 @@ func TestADeadLetterStatesWhatHappened(t *testing.T) {
 		"unknown by status": {"FORWARD_ON_UNKNOWN=deadletter", 504, amqp.Table{"reason": "unknown-outcome", "attempts": int64(1), "status": int64(504), "response": "why"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			story.RunUnbraked(t, strings.Fields(c.settings), func(w *world.World, _ *world.Replica) {
+			story.RunUnbraked(t, append(strings.Fields(c.settings), world.Fails500), func(w *world.World, _ *world.Replica) {
 				w.Handle(world.Always(world.Reply{Status: c.status, Drop: c.status == 0, Body: "why"}))
 				m := newestDeadLetter(w, amqp.Publishing{MessageId: "a", DeliveryMode: amqp.Transient})
 				story.WantAddedHeaders(w, m, c.want)
@@ -57,7 +57,7 @@ func TestADeadLetterStatesWhatHappened(t *testing.T) {
 }
 
 func TestDeadLettersOfOneMomentStayApart(t *testing.T) {
-	story.RunUnbraked(t, []string{"RETRY_MAX_ATTEMPTS=1", "FORWARD_CONCURRENCY=8"}, func(w *world.World, _ *world.Replica) {
+	story.RunUnbraked(t, []string{"RETRY_MAX_ATTEMPTS=1", "FORWARD_CONCURRENCY=8", world.Fails500}, func(w *world.World, _ *world.Replica) {
 		w.Handle(func(r world.Request) world.Reply { return world.Reply{Status: 400 + 100*(len(r.ID)%2), Body: r.ID} })
 		var want []string
 		for _, id := range world.IDs("m", 50) {
@@ -107,7 +107,9 @@ func TestAShovelledDeadLetterIsTriedAnew(t *testing.T) {
 		w.Script("a", world.Reply{Status: 400}, world.Reply{Status: 422, Body: "still broken"}, world.Reply{})
 		first := newestDeadLetter(w, world.Message("a"))
 		second := newestDeadLetter(w, first.Publishing)
-		story.WantAddedHeaders(w, second, amqp.Table{"attempts": int64(1), "status": int64(422), "response": "still broken", "routing-key": world.Queue})
+		story.WantAddedHeaders(w, second, amqp.Table{
+			"attempts": int64(1), "status": int64(422), "response": "still broken", "routing-key": world.Queue,
+		})
 		w.Want("one dead-id for both", first.Headers["x-rabbitonce-dead-id"] == second.Headers["x-rabbitonce-dead-id"], false)
 		story.Deliver(w, second.Publishing)
 		story.Deliver(w, first.Publishing) // a duplicate by now
@@ -129,7 +131,7 @@ func TestAKnownOutcomeLeavesNoRecordSoACorrectedMessageIsSent(t *testing.T) {
 }
 
 func TestOnlyItsDeadIDReopensAnUnknownOutcome(t *testing.T) {
-	story.RunUnbraked(t, []string{"FORWARD_ON_UNKNOWN=deadletter", "FORWARD_TIMEOUT=5m"}, func(w *world.World, _ *world.Replica) {
+	story.RunUnbraked(t, []string{"FORWARD_TIMEOUT=5m"}, func(w *world.World, _ *world.Replica) {
 		w.Script("a", world.Reply{Drop: true}, world.Reply{})
 		first := newestDeadLetter(w, world.Message("a"))
 		late := newestDeadLetter(w, world.Message("a")) // a duplicate from the publisher

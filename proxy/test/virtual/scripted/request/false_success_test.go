@@ -13,8 +13,6 @@ import (
 	"rabbitonce/proxy/test/kit/world"
 )
 
-const retryPolicy = "FORWARD_ON_UNKNOWN=retry"
-
 var (
 	maintenancePage = world.Reply{Body: "<!DOCTYPE html><title>Back at noon</title>"}
 	outOfStock      = world.Reply{Body: `{"error":"out of stock"}`}
@@ -23,8 +21,8 @@ var (
 // runUnderBothPolicies runs a test under the default policy, and under retry.
 func runUnderBothPolicies(t *testing.T, settings []string, test func(*testing.T, *world.World)) {
 	t.Helper()
-	for name, policy := range map[string]string{"default": world.DefaultPolicy, "retry": retryPolicy} {
-		world.RunCase(t, name, world.Options{Environ: append([]string{policy}, settings...)}, test)
+	for name, policy := range map[string][]string{"default": nil, "retry": {world.RetryUnknown}} {
+		world.RunCase(t, name, world.Options{Environ: append(policy, settings...)}, test)
 	}
 }
 
@@ -86,8 +84,8 @@ func TestAMaintenancePageLosesNothingOfABacklog(t *testing.T) {
 }
 
 func TestAHealthPathHoldsTheQueueThroughAMaintenancePage(t *testing.T) {
-	for policy, deadLetters := range map[string][]string{world.DefaultPolicy: {"a unknown-outcome"}, retryPolicy: nil} {
-		runWith204(t, policy, []string{policy, "FORWARD_STATUS_DONE="}, func(w *world.World, f *front) {
+	for policy, deadLetters := range map[string][]string{"": {"a unknown-outcome"}, world.RetryUnknown: nil} {
+		runWith204(t, policy, strings.Fields(policy+" FORWARD_STATUS_DONE="), func(w *world.World, f *front) {
 			r := startProven(w)
 			f.showPageToNextPosts(1)
 			w.Publish("a")
@@ -209,9 +207,9 @@ func TestSourceCodeReachesNoOperator(t *testing.T) {
 	const password = "hunter2"
 
 	for name, settings := range map[string][]string{
-		"by default":         {world.DefaultPolicy},
+		"by default":         nil,
 		"if only 204 counts": {"FORWARD_STATUS_DONE=204"},
-		"with batches":       {"FORWARD_BATCH=10"},
+		"with batches":       {"FORWARD_BATCH=10", world.RetryUnknown},
 	} {
 		world.RunCase(t, name, world.Options{Environ: append(settings, "LOG_LEVEL=debug")}, func(_ *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Reply{Body: `<?php connect("` + password + `");`}))

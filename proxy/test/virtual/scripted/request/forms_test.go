@@ -50,7 +50,7 @@ func TestADeadLetterKeepsWhatTheApplicationAnswered(t *testing.T) {
 		reason, cause string
 		logged        bool
 	}{
-		"a redirect":            {"", story.SeeOther("/ticket/15"), 0, "attempts-exhausted", "redirect to /ticket/15", true},
+		"a redirect":            {"", story.SeeOther("/ticket/15"), 0, "unknown-outcome", "redirect to /ticket/15", true},
 		"a page":                {"FORWARD_STATUS_DONE=303", page, 0, "unknown-outcome", "New: No summary", false},
 		"a rejected page":       {form + "FORWARD_STATUS_REJECT=200", page, 0, "rejected", "New: No summary", true},
 		"a login":               {form, story.SeeOther("/login?next=/ticket/"), 0, "unknown-outcome", "redirect to /login", true},
@@ -65,7 +65,7 @@ func TestADeadLetterKeepsWhatTheApplicationAnswered(t *testing.T) {
 			w.Start("second")
 
 			w.Publish("a")
-			for len(w.Logged("dead letter")) == 0 && w.Elapsed() < 3*time.Hour {
+			for len(w.Logged("dead letter", "level=WARN")) == 0 && w.Elapsed() < 3*time.Hour {
 				time.Sleep(time.Minute)
 			}
 

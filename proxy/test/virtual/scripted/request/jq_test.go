@@ -73,7 +73,7 @@ func TestAMessageThatAProgramCannotUseIsDeadLetteredUnsent(t *testing.T) {
 }
 
 func TestAProgramBuildsTheSameBodyAfterACrashARetryAndARedrive(t *testing.T) {
-	settings := []string{"FORWARD_BODY=jq:[$headers, $routing_key, $hash, $mark]", "RETRY_BACKOFF=5m"}
+	settings := []string{"FORWARD_BODY=jq:[$headers, $routing_key, $hash, $mark]", "RETRY_BACKOFF=5m", world.RetryUnknown}
 
 	world.Run(t, world.Options{Environ: settings}, func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Hang: true}, world.Reply{Status: 500}, world.Reply{Status: 422}, world.Reply{})
@@ -148,7 +148,7 @@ func startStarved(w *world.World, failures int64) {
 		starved := &starvedProgram{Program: program}
 		starved.failures.Store(failures)
 		cfg.Queues[0].Forward.Template = starved
-	}, "FORWARD_BODY=jq:[.]", "FORWARD_ON_UNKNOWN=deadletter")
+	}, "FORWARD_BODY=jq:[.]")
 }
 
 func TestAProgramThatRunsOutOfSecondsIsRetried(t *testing.T) {
@@ -179,7 +179,7 @@ func TestAProgramThatAlwaysRunsOutOfSecondsDoesNotBlameTheService(t *testing.T) 
 }
 
 func TestAProgramThatUsesUpTheTimeoutFailsItsAttemptAndDoesNotHoldTheQueue(t *testing.T) {
-	settings := []string{"FORWARD_BODY=jq:[$id]", "FORWARD_TIMEOUT=5s", "RETRY_MAX_ATTEMPTS=2", "FORWARD_ON_UNKNOWN=deadletter"}
+	settings := []string{"FORWARD_BODY=jq:[$id]", "FORWARD_TIMEOUT=5s", "RETRY_MAX_ATTEMPTS=2"}
 
 	world.Run(t, world.Options{Environ: settings}, func(t *testing.T, w *world.World) {
 		r := w.StartAdjusted("first", func(cfg *config.Config) {

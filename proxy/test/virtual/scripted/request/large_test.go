@@ -126,7 +126,8 @@ func crowdOut(w *world.World, ordering string, held []string) *world.Replica {
 		w.Script(id, world.Reply{Status: 503, Header: map[string][]string{"Retry-After": {"1"}}})
 	}
 	story.PublishSized(w, world.Queue, 5*story.Block/len(held), held...)
-	r := story.StartWithRoom(w, 6, "QUEUES=orders,other", "RETRY_HOLD=2s", "QUEUE_ORDERS_ORDERING="+ordering, "FORWARD_BRAKE_AFTER=0")
+	r := story.StartWithRoom(w, 6, "QUEUES=orders,other", "RETRY_HOLD=2s", "FORWARD_BRAKE_AFTER=0",
+		"QUEUE_ORDERS_ORDERING="+ordering, "QUEUE_ORDERS_"+world.RetryUnknown)
 	time.Sleep(2 * time.Second)
 	story.PublishSized(w, "other", 2*story.Block, "large")
 	return r
@@ -197,7 +198,7 @@ func TestBatchesPrefetchNoMoreThanTheMemoryHolds(t *testing.T) {
 	const chartsRoom = (57 << 20) / 2 / story.Block
 
 	for settings, want := range map[string]int{"FORWARD_BATCH=1000": 1216, "FORWARD_BATCH=100": 800} {
-		runCaseSerially(t, settings, world.Options{}, func(t *testing.T, w *world.World) {
+		runCaseSerially(t, settings, world.Options{}.With(world.RetryUnknown), func(t *testing.T, w *world.World) {
 			r := story.StartWithRoom(w, chartsRoom, settings)
 			time.Sleep(time.Second)
 

@@ -18,7 +18,7 @@ func TestALateErrorIsNotResentByDefault(t *testing.T) {
 		"a time limit's 500": {Status: http.StatusInternalServerError, Delay: 30 * time.Second},
 		"a worker that died": {Status: http.StatusInternalServerError, Body: apache500},
 	} {
-		world.RunCase(t, name, world.Options{Environ: []string{world.DefaultPolicy}}, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, name, world.Options{}, func(_ *testing.T, w *world.World) {
 			w.Script("a", reply, world.Reply{})
 			w.Start("first")
 
@@ -29,7 +29,7 @@ func TestALateErrorIsNotResentByDefault(t *testing.T) {
 			w.WantFinished("a unknown-outcome")
 		})
 
-		world.RunCase(t, name+" under retry", world.Options{}, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, name+" under retry", world.Options{}.With(world.RetryUnknown), func(_ *testing.T, w *world.World) {
 			w.Script("a", reply, world.Reply{})
 			w.Start("first")
 
@@ -44,7 +44,7 @@ func TestALateErrorIsNotResentByDefault(t *testing.T) {
 
 // The brake must see the unknown outcome. It ignores a deferral, so the whole backlog would become dead letters.
 func TestTheBrakeLimitsTheDeadLettersOfLate503s(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		const backlog = 500
 		w.Handle(world.Always(world.Reply{Status: http.StatusServiceUnavailable, Delay: 5 * time.Second}))
 		w.Start("first")

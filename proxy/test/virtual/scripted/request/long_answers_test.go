@@ -30,8 +30,8 @@ func TestAnEndlessAnswerHoldsItsSlotUntilTheTimeout(t *testing.T) {
 
 		endless := w.Requests("endless")
 		w.WantDuration("the wait for the slot", w.Requests("next")[0].At.Sub(endless[0].At), "19s..20s")
-		w.Want("requests, and the repeat's flag", []any{len(endless), endless[1].Flagged}, []any{2, true})
-		w.WantFinished()
+		w.Want("requests", len(endless), 1)
+		w.WantFinished("endless unknown-outcome")
 	})
 }
 
@@ -45,7 +45,7 @@ func TestAnEndlessAnswerDoesNotOutlastTheGrace(t *testing.T) {
 		w.WantDuration("the end", replica.Stop(), "10s..15s")
 
 		record := w.Record("a")
-		w.Want("state and unknown outcomes", []any{record.State, record.Unknown}, []any{dedup.StateWaiting, 1})
+		w.Want("state and unknown outcomes", []any{record.State, record.Unknown}, []any{dedup.StateDead, 1})
 		w.WantQueue(world.Queue, 1, 0)
 	})
 }
@@ -77,7 +77,7 @@ func TestCheckAndTheProgramJudgeAnAnswerAlike(t *testing.T) {
 		"a break after the text": {doneText, world.Reply{Raw: streamedPage("saved", "")}, "done", ""},
 		"no end after the text":  {doneText, world.Reply{Begin: streamedPage("saved", ""), Hang: true}, "done", ""},
 	} {
-		settings := []string{c.setting, "FORWARD_TIMEOUT=5s", "RETRY_MAX_ATTEMPTS=1", "FORWARD_ON_UNKNOWN=deadletter"}
+		settings := []string{c.setting, "FORWARD_TIMEOUT=5s", "RETRY_MAX_ATTEMPTS=1"}
 
 		world.RunCase(t, name, world.Options{Environ: settings}, func(t *testing.T, w *world.World) {
 			w.Handle(world.Always(c.reply))

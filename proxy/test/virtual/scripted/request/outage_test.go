@@ -79,7 +79,7 @@ func TestAServiceThatStopsInGoodOrderCostsNoAttemptAndOneReturn(t *testing.T) {
 }
 
 func TestOnlyRequestsInFlightAreRepeatedWhenTheServiceCrashes(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.RetryUnknown), func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Hang: true}))
 		r := w.Start("first", "FORWARD_CONCURRENCY=2")
 		w.Publish("a", "b")
@@ -149,7 +149,7 @@ func TestOutagesHoldAnOrderedQueueBack(t *testing.T) {
 		"broker":  func(w *world.World, _ *world.Replica, on bool) { w.SetDown(world.BrokerAddress, on) },
 		"store":   func(w *world.World, _ *world.Replica, on bool) { w.SetStoreDown(on) },
 	} {
-		world.RunCase(t, name, world.Options{Environ: []string{"ORDERING=queue"}}, func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, world.Options{Environ: []string{"ORDERING=queue", world.RetryUnknown}}, func(t *testing.T, w *world.World) {
 			w.Script("retried", world.Reply{Status: 500}, world.Reply{})
 			w.Script("rejected", world.Reply{Status: 400})
 			r := w.Start("first")

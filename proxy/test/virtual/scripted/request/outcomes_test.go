@@ -83,7 +83,7 @@ func TestWhatFollowsAResponse(t *testing.T) {
 		}},
 	} {
 		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
-			w.Start("first", "FORWARD_ON_UNKNOWN=deadletter", "RETRY_MAX_ATTEMPTS=2", "FORWARD_BRAKE_AFTER=0")
+			w.Start("first", "RETRY_MAX_ATTEMPTS=2", "FORWARD_BRAKE_AFTER=0")
 			var dead []string
 			for i, id := range world.IDs(name, len(c.replies)) {
 				w.Script(id, c.replies[i], c.replies[i], world.Reply{})
@@ -118,7 +118,9 @@ func wantResponseInDeadLetter(w *world.World, m fakebroker.Message, reply world.
 }
 
 func TestRepeatedConflictsSuggestTheSettingThatEndsThem(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{"RETRY_BACKOFF=1s", "RETRY_MAX_ATTEMPTS=1"}}, func(t *testing.T, w *world.World) {
+	options := world.Options{Environ: []string{"RETRY_BACKOFF=1s", "RETRY_MAX_ATTEMPTS=1", world.RetryUnknown}}
+
+	world.Run(t, options, func(t *testing.T, w *world.World) {
 		const setting, message = "FORWARD_STATUS_DONE=200-299,409", "the service has answered 409 several times in a row"
 		w.Handle(world.Always(world.Reply{Status: http.StatusConflict}))
 		first := w.Start("first")

@@ -48,7 +48,9 @@ func TestAnOutageBehindAProxyCostsLittle(t *testing.T) {
 		"one attempt, health path":  {likeNginx, 21, []string{"RETRY_MAX_ATTEMPTS=1", frontHealth}, 0, 0},
 		"two attempts, one message": {likeNginx, 1, []string{"RETRY_MAX_ATTEMPTS=2"}, 0, 1},
 	} {
-		runBehind(t, name, c.kind, withQuickRetries(c.settings...), func(w *world.World, f *front) {
+		options := withQuickRetries(world.RetryUnknown).With(c.settings...)
+
+		runBehind(t, name, c.kind, options, func(w *world.World, f *front) {
 			r, ids := startProven(w), world.IDs("order", c.messages)
 			f.setDown(true)
 			w.Publish(ids...)
@@ -74,7 +76,7 @@ func TestAnOutageBehindAProxyCostsLittle(t *testing.T) {
 }
 
 func TestABusyQueueLosesOnlyItsRequestsInFlightToDeadletter(t *testing.T) {
-	options := withQuickRetries("FORWARD_ON_UNKNOWN=deadletter", frontHealth)
+	options := withQuickRetries(frontHealth)
 	runBehind(t, "busy", likeNginx, options, func(w *world.World, f *front) {
 		w.Handle(world.Always(world.Reply{Delay: 100 * time.Millisecond}))
 		startProven(w)
@@ -92,7 +94,7 @@ func TestABusyQueueLosesOnlyItsRequestsInFlightToDeadletter(t *testing.T) {
 
 func TestALoneMessageOutlastsAnOutageAndResumesAtOnce(t *testing.T) {
 	for _, replicas := range []int{1, 4} {
-		runBehind(t, fmt.Sprint(replicas), likeNginx, withQuickRetries(), func(w *world.World, f *front) {
+		runBehind(t, fmt.Sprint(replicas), likeNginx, withQuickRetries(world.RetryUnknown), func(w *world.World, f *front) {
 			for _, name := range world.IDs("replica", replicas) {
 				w.Start(name)
 			}
@@ -111,7 +113,7 @@ func TestALoneMessageOutlastsAnOutageAndResumesAtOnce(t *testing.T) {
 }
 
 func TestAPostponedMessageIsNotHeldUntilTheConsumerTimeout(t *testing.T) {
-	runBehind(t, "nginx", likeNginx, withQuickRetries("RETRY_MAX_ATTEMPTS=2"), func(w *world.World, f *front) {
+	runBehind(t, "nginx", likeNginx, withQuickRetries("RETRY_MAX_ATTEMPTS=2", world.RetryUnknown), func(w *world.World, f *front) {
 		r := startProven(w)
 		f.setDown(true)
 		w.Publish("a")
@@ -127,7 +129,9 @@ func TestAPostponedMessageIsNotHeldUntilTheConsumerTimeout(t *testing.T) {
 func TestTrialsDoubleAndLeaveTheServiceDown(t *testing.T) {
 	const trials = 6
 	for name, kind := range map[string]frontKind{"nginx": likeNginx, "HAProxy": likeHAProxy} {
-		runBehind(t, name, kind, world.Options{Broker: fakebroker.Options{Version: "4.3.6"}}, func(w *world.World, f *front) {
+		options := world.Options{Broker: fakebroker.Options{Version: "4.3.6"}}.With(world.RetryUnknown)
+
+		runBehind(t, name, kind, options, func(w *world.World, f *front) {
 			story.SetPolicy(w, story.Definition{"delivery-limit": 3})
 			r, ids := startProven(w), world.IDs("order", 30)
 			f.setDown(true)
@@ -155,7 +159,7 @@ func TestTrialsDoubleAndLeaveTheServiceDown(t *testing.T) {
 func TestThePageSaysThatTheServiceIsDownBehindItsProxy(t *testing.T) {
 	for name, kind := range frontKinds {
 		for _, health := range []string{"FORWARD_HEALTH_PATH=", frontHealth + "?token=secret-token"} {
-			runBehind(t, name+" "+health, kind, withQuickRetries(health), func(w *world.World, f *front) {
+			runBehind(t, name+" "+health, kind, withQuickRetries(health, world.RetryUnknown), func(w *world.World, f *front) {
 				f.setDown(true) // before the start
 				r := w.Start("first")
 				w.Publish("a")
@@ -179,7 +183,7 @@ func TestThePageSaysThatTheServiceIsDownBehindItsProxy(t *testing.T) {
 }
 
 func TestAnOrderedQueueKeepsItsOrderThroughAnOutageBehindAProxy(t *testing.T) {
-	options := withQuickRetries("ORDERING=queue")
+	options := withQuickRetries("ORDERING=queue", world.RetryUnknown)
 	options.Arguments = map[string]any{"x-single-active-consumer": true}
 	for _, replicas := range []int{1, 2} {
 		runBehind(t, fmt.Sprint(replicas), likeNginx, options, func(w *world.World, f *front) {
@@ -200,7 +204,9 @@ func TestAnOrderedQueueKeepsItsOrderThroughAnOutageBehindAProxy(t *testing.T) {
 
 func TestJobsOutlastAnOutageBehindAProxy(t *testing.T) {
 	for name, kind := range map[string]frontKind{"nginx": likeNginx, "blind Apache": likeApache} {
-		runBehind(t, name, kind, withQuickRetries(world.LongWork, "FORWARD_SILENCE=30s", "FORWARD_UNKNOWN_MAX=2"), func(w *world.World, f *front) {
+		options := withQuickRetries(world.LongWork, "FORWARD_SILENCE=30s", "FORWARD_UNKNOWN_MAX=2", world.RetryUnknown)
+
+		runBehind(t, name, kind, options, func(w *world.World, f *front) {
 			if name != "nginx" {
 				f.answerProbes(apachePage(501))
 			}

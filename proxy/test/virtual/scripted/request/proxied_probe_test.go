@@ -27,7 +27,7 @@ func containsSecret(w *world.World, secret string) bool {
 func TestAMessageThatKillsItsWorkerIsFlaggedAndDeadLettered(t *testing.T) {
 	for name, kind := range frontKinds {
 		for _, downFor := range []time.Duration{0, 5 * time.Second} { // one worker, or the whole service
-			runBehind(t, fmt.Sprint(name, " ", downFor), kind, withQuickRetries(), func(w *world.World, f *front) {
+			runBehind(t, fmt.Sprint(name, " ", downFor), kind, withQuickRetries(world.RetryUnknown), func(w *world.World, f *front) {
 				w.Handle(func(r world.Request) world.Reply {
 					if r.ID == "killer" && downFor > 0 {
 						w.Net.Refuse(world.ServiceAddress, true)
@@ -53,7 +53,7 @@ func TestWhereApacheAnswersTheProbeOnlyTheAgeEndsRepeats(t *testing.T) {
 	for name, settings := range map[string][]string{
 		"probe": nil, "a file as health path": {frontHealth}, "without a claim": {"DEDUP_ID_FROM=header:none", "DEDUP_ON_MISSING_ID=forward"},
 	} {
-		runBehind(t, "outage, "+name, likeApache, withQuickRetries(settings...), func(w *world.World, f *front) {
+		runBehind(t, "outage, "+name, likeApache, withQuickRetries(settings...).With(world.RetryUnknown), func(w *world.World, f *front) {
 			f.intercept(func(r *http.Request) *world.Reply {
 				return map[string]*world.Reply{"PROBE": new(apachePage(501)), "GET": &file}[r.Method]
 			})
@@ -70,7 +70,7 @@ func TestWhereApacheAnswersTheProbeOnlyTheAgeEndsRepeats(t *testing.T) {
 			w.WantFinished()
 		})
 	}
-	runBehind(t, "killer", likeApache, withQuickRetries("RETRY_MAX_AGE=95s"), func(w *world.World, f *front) {
+	runBehind(t, "killer", likeApache, withQuickRetries("RETRY_MAX_AGE=95s", world.RetryUnknown), func(w *world.World, f *front) {
 		f.answerProbes(apachePage(404))
 		w.Script("killer", world.Reply{Drop: true})
 		startProven(w)
@@ -83,7 +83,7 @@ func TestWhereApacheAnswersTheProbeOnlyTheAgeEndsRepeats(t *testing.T) {
 		w.WantRequests(want...)
 		w.WantFinished("killer unknown-outcome")
 	})
-	runBehind(t, "deadletter", likeApache, withQuickRetries("FORWARD_ON_UNKNOWN=deadletter"), func(w *world.World, f *front) {
+	runBehind(t, "deadletter", likeApache, withQuickRetries(), func(w *world.World, f *front) {
 		f.answerProbes(apachePage(404))
 		w.Script("killer", world.Reply{Drop: true})
 		startProven(w)
@@ -122,7 +122,7 @@ func TestAProbeThatLiesIsDroppedAfterOneTrial(t *testing.T) {
 func TestAReplacedErrorPageIsFlaggedIfAListNames503(t *testing.T) {
 	replaced := world.Reply{Status: 503, Body: "back soon"}
 	options := withQuickRetries("FORWARD_STATUS_UNKNOWN=502-504")
-	runBehind(t, "error_page", frontKind{"nginx", replaced, replaced}, options, func(w *world.World, f *front) {
+	runBehind(t, "error_page", frontKind{"nginx", replaced, replaced}, options.With(world.RetryUnknown), func(w *world.World, f *front) {
 		w.Script("a", world.Reply{Drop: true}, world.Reply{})
 		startProven(w)
 		w.Publish("a")
@@ -148,7 +148,7 @@ func TestATrueProbeIsKept(t *testing.T) {
 		w.WantLogged(0, probeLies)
 		r.WantMetric(serviceUp, 0)
 	})
-	runBehind(t, "the proxy refuses the trial", likeNginx, withQuickRetries(), func(w *world.World, f *front) {
+	runBehind(t, "the proxy refuses the trial", likeNginx, withQuickRetries(world.RetryUnknown), func(w *world.World, f *front) {
 		r := startProven(w)
 		f.setDown(true)
 		w.Publish("a")
@@ -161,7 +161,7 @@ func TestATrueProbeIsKept(t *testing.T) {
 		w.WantLogged(0, probeLies)
 		r.WantMetric(serviceUp, 0)
 	})
-	runBehind(t, "the service returns with the trial", likeNginx, withQuickRetries(), func(w *world.World, f *front) {
+	runBehind(t, "the service returns with the trial", likeNginx, withQuickRetries(world.RetryUnknown), func(w *world.World, f *front) {
 		r := startProven(w)
 		f.setDown(true)
 		w.Publish("a")
@@ -180,7 +180,9 @@ func TestATrueProbeIsKept(t *testing.T) {
 }
 
 func TestAQueueGoesOnWithOneOfTwoBackends(t *testing.T) {
-	runBehind(t, "in turn", likeNginx, withQuickRetries("FORWARD_CONCURRENCY=1", "FORWARD_UNKNOWN_MAX=30", "RETRY_MAX_ATTEMPTS=30"), func(w *world.World, f *front) {
+	options := withQuickRetries("FORWARD_CONCURRENCY=1", "FORWARD_UNKNOWN_MAX=30", "RETRY_MAX_ATTEMPTS=30", world.RetryUnknown)
+
+	runBehind(t, "in turn", likeNginx, options, func(w *world.World, f *front) {
 		var turn atomic.Int64
 		startProven(w)
 		f.intercept(func(*http.Request) *world.Reply { return []*world.Reply{nil, &f.down}[turn.Add(1)%2] })
@@ -193,6 +195,7 @@ func TestAQueueGoesOnWithOneOfTwoBackends(t *testing.T) {
 	})
 }
 
+// It needs retry, because by default a quiet queue also checks its service before each request.
 func TestOnlyAGatewaysErrorIsFollowedByAProbe(t *testing.T) {
 	for name, c := range map[string]struct {
 		reply  world.Reply
@@ -201,7 +204,7 @@ func TestOnlyAGatewaysErrorIsFollowedByAProbe(t *testing.T) {
 		"502": {world.Reply{Status: 502}, 1}, "503": {world.Reply{Status: 503}, 1}, "504": {world.Reply{Status: 504}, 1},
 		"500": {world.Reply{Status: 500}, 0}, "429": {world.Reply{Status: 429}, 0}, "Retry-After": {story.DeferredBy(1), 0},
 	} {
-		runBehind(t, name, likeTraefik, withQuickRetries(), func(w *world.World, f *front) {
+		runBehind(t, name, likeTraefik, withQuickRetries(world.RetryUnknown), func(w *world.World, f *front) {
 			w.Script("a", c.reply, world.Reply{})
 			startProven(w)
 			w.Want("probes at the start without a known web server", len(f.times("PROBE")), 0)
@@ -252,7 +255,7 @@ func TestAProbeWithoutAnAnswerMeansDownAndDelaysNoStop(t *testing.T) {
 		"drain":   {func(r *world.Replica) { r.Admin("POST /drain") }, "0s"},
 		"none":    {awaitOutage, "9s"},
 	} {
-		runBehind(t, name, likeNginx, withQuickRetries(), func(w *world.World, f *front) {
+		runBehind(t, name, likeNginx, withQuickRetries(world.RetryUnknown), func(w *world.World, f *front) {
 			r := startProven(w)
 			f.answerProbes(world.Reply{Hang: true})
 			f.setDown(true)

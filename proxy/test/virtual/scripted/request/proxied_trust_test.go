@@ -19,7 +19,7 @@ func TestAMisroutedProbeDoesNotStallAHealthyQueue(t *testing.T) {
 		"another app's 503":    {likeNginx, world.Reply{Status: 503, Body: "back soon"}},
 		"a proxy without name": {likeTraefik, likeTraefik.down},
 	} {
-		runBehind(t, name, c.kind, withQuickRetries(), func(w *world.World, f *front) {
+		runBehind(t, name, c.kind, withQuickRetries(world.RetryUnknown), func(w *world.World, f *front) {
 			f.answerProbes(c.probe)
 			w.Script("a", world.Reply{Status: 503}, world.Reply{})
 			startProven(w)
@@ -32,8 +32,24 @@ func TestAMisroutedProbeDoesNotStallAHealthyQueue(t *testing.T) {
 	}
 }
 
+// By default every attempt is a last one, so the probe is asked before it, and only a trial shows that the probe is wrong.
+func TestByDefaultAMisroutedProbeStallsAHealthyQueueOnce(t *testing.T) {
+	runBehind(t, "a dead backend", likeNginx, withQuickRetries(), func(w *world.World, f *front) {
+		f.answerProbes(nginxPage(502))
+		w.Script("a", world.Reply{Status: 503}, world.Reply{})
+		w.Script("b", world.Reply{Status: 503}, world.Reply{})
+		startProven(w)
+
+		story.PublishThenWait(w, 2*time.Minute, "a")
+		story.PublishThenWait(w, 2*time.Minute, "b")
+
+		w.WantRequests("before #1 200", "a #1 503", "a #2 200 +1m..1m10s", "b #1 503 @2m10s", "b #2 200 +800ms..1s")
+		w.WantFinished()
+	})
+}
+
 func TestAProbeThatFailsAroundASuccessIsIgnoredUntilItPasses(t *testing.T) {
-	runBehind(t, "nginx", likeNginx, withQuickRetries(), func(w *world.World, f *front) {
+	runBehind(t, "nginx", likeNginx, withQuickRetries(world.RetryUnknown), func(w *world.World, f *front) {
 		f.answerProbes(nginxPage(502))
 		w.Script("crash", world.Reply{Drop: true}, world.Reply{})
 		r := startProven(w)
@@ -71,7 +87,7 @@ func TestAnOutageRightAfterTheFirstSuccessIsNoticed(t *testing.T) {
 }
 
 func TestAServiceWithBatchesMayRefuseTheProbeWith503(t *testing.T) {
-	runBehind(t, "busy", likeTraefik, withQuickRetries("FORWARD_BATCH=10"), func(w *world.World, f *front) {
+	runBehind(t, "busy", likeTraefik, withQuickRetries("FORWARD_BATCH=10", world.RetryUnknown), func(w *world.World, f *front) {
 		f.answerProbes(world.Reply{Status: 503}) // it lacks Delivery-Batch
 		story.HandleBatches(w, func(entries []story.BatchEntry) world.Reply {
 			if entries[0].String() == "a" {
@@ -88,17 +104,16 @@ func TestAServiceWithBatchesMayRefuseTheProbeWith503(t *testing.T) {
 }
 
 func TestABlindProbeDoesNotLetAnOutageDeadLetterTheQueue(t *testing.T) {
-	const deadletter = "FORWARD_ON_UNKNOWN=deadletter"
 	file := world.Reply{Header: http.Header{"Etag": {`"2-5f3a"`}}, Body: "ok"}
 	for name, c := range map[string]struct {
 		settings       []string
 		outage, resume time.Duration
 		dead           int
 	}{
-		"deadletter":            {[]string{deadletter}, 20 * time.Second, 50 * time.Second, 2},
-		"no repeats":            {[]string{"FORWARD_UNKNOWN_MAX=0"}, 20 * time.Second, 50 * time.Second, 2},
-		"a file as health path": {[]string{deadletter, frontHealth}, 20 * time.Second, 50 * time.Second, 2},
-		"seven trials":          {[]string{deadletter}, 20 * time.Minute, 5 * time.Minute, 8},
+		"by default":            {nil, 20 * time.Second, 50 * time.Second, 2},
+		"no repeats":            {[]string{world.RetryUnknown, "FORWARD_UNKNOWN_MAX=0"}, 20 * time.Second, 50 * time.Second, 2},
+		"a file as health path": {[]string{frontHealth}, 20 * time.Second, 50 * time.Second, 2},
+		"seven trials":          {nil, 20 * time.Minute, 5 * time.Minute, 8},
 	} {
 		runBehind(t, name, likeApache, withQuickRetries(c.settings...), func(w *world.World, f *front) {
 			f.intercept(func(r *http.Request) *world.Reply {
@@ -122,7 +137,7 @@ func TestABlindProbeDoesNotLetAnOutageDeadLetterTheQueue(t *testing.T) {
 }
 
 func TestOneCrashBehindABlindProbeHoldsTheQueueOnlyForSeconds(t *testing.T) {
-	options := world.Options{Environ: []string{"FORWARD_ON_UNKNOWN=deadletter"}}
+	options := world.Options{}
 	runBehind(t, "Apache", likeApache, options, func(w *world.World, f *front) {
 		f.answerProbes(apachePage(404))
 		w.Script("killer", world.Reply{Drop: true})
@@ -143,7 +158,9 @@ func TestOneCrashBehindABlindProbeHoldsTheQueueOnlyForSeconds(t *testing.T) {
 
 func TestACachedHealthAnswerIsNoSignOfLife(t *testing.T) {
 	for name, header := range map[string]http.Header{"old": {"Age": {"7"}}, "new": {"Age": {"0"}, "X-Varnish": {"32770 3"}}} {
-		runBehind(t, name, likeVarnish, withQuickRetries(frontHealth, "FORWARD_STATUS_UNKNOWN=502-504"), func(w *world.World, f *front) {
+		options := withQuickRetries(frontHealth, "FORWARD_STATUS_UNKNOWN=502-504", world.RetryUnknown)
+
+		runBehind(t, name, likeVarnish, options, func(w *world.World, f *front) {
 			f.intercept(func(r *http.Request) *world.Reply { return map[string]*world.Reply{"GET": {Header: header}}[r.Method] })
 			startProven(w)
 			w.WantLogged(1, probeBlind, "level=WARN", "proxy=Varnish")
@@ -162,7 +179,9 @@ func TestACachedHealthAnswerIsNoSignOfLife(t *testing.T) {
 
 func TestATimeoutIsFollowedByAHealthProbe(t *testing.T) {
 	patient := frontKind{"Caddy", world.Reply{Hang: true}, emptyPage(502)}
-	runBehind(t, "the proxy waits for the service", patient, withQuickRetries(frontHealth), func(w *world.World, f *front) {
+	options := withQuickRetries(frontHealth, world.RetryUnknown)
+
+	runBehind(t, "the proxy waits for the service", patient, options, func(w *world.World, f *front) {
 		r := startProven(w)
 		f.setDown(true)
 		w.Publish("a")

@@ -39,7 +39,7 @@ func TestForwardHeadersReachTheServiceAndNothingElse(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Script("refused", world.Reply{Status: 400})
 		w.Script("dropped", world.Reply{Drop: true})
-		r := w.Start("first", good, "FORWARD_HEALTH_PATH=/healthz", "FORWARD_ON_UNKNOWN=deadletter", "LOG_LEVEL=debug")
+		r := w.Start("first", good, "FORWARD_HEALTH_PATH=/healthz", "LOG_LEVEL=debug")
 		w.PublishTo(world.Queue, amqp.Publishing{MessageId: "good", Headers: amqp.Table{"tenant": "Zürich"}})
 		w.Publish("refused", "dropped")
 		time.Sleep(time.Minute)

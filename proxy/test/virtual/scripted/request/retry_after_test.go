@@ -53,7 +53,7 @@ func TestOnlyARequestedWaitIsNoProblem(t *testing.T) {
 		"500":                  {world.Reply{Status: http.StatusInternalServerError}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			story.RunUnbraked(t, nil, func(w *world.World, r *world.Replica) {
+			story.RunUnbraked(t, []string{world.Fails500}, func(w *world.World, r *world.Replica) {
 				w.Script("a", c.reply)
 				w.Publish("a")
 

@@ -16,7 +16,7 @@ import (
 
 // A request's deadline is FORWARD_TIMEOUT and a second after its claim.
 func TestRetries(t *testing.T) {
-	story.RunCourses(t, nil, map[string]story.Course{
+	story.RunCourses(t, []string{world.Fails500}, map[string]story.Course{
 		"failures follow the backoff": {
 			Posts:    []world.Reply{{Status: 500}, {Status: 500}, {}},
 			Requests: []string{"a #1 500 @0s", "a #2 500 +800ms..1s", "a #3 200 +4s..5s"},
@@ -37,7 +37,7 @@ func TestRetries(t *testing.T) {
 			Reason:   "attempts-exhausted", Headers: amqp.Table{"response": "out of order", "attempts": int64(3)},
 		},
 		"a timeout is repeated after its deadline, FORWARD_UNKNOWN_MAX times": {
-			Settings: []string{"FORWARD_UNKNOWN_MAX=1"},
+			Settings: []string{"FORWARD_UNKNOWN_MAX=1", world.RetryUnknown},
 			Posts:    []world.Reply{{Hang: true}},
 			Requests: []string{"a #1 unanswered", "a #2 flagged unanswered +61s..62s"},
 			Reason:   "unknown-outcome",
@@ -60,7 +60,9 @@ func TestAnAbsurdRetryAfterIsLimited(t *testing.T) {
 }
 
 func TestAttemptsSurviveARestart(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{"RETRY_BACKOFF=5s", "RETRY_MAX_ATTEMPTS=2"}}, func(t *testing.T, w *world.World) {
+	options := world.Options{Environ: []string{"RETRY_BACKOFF=5s", "RETRY_MAX_ATTEMPTS=2", world.Fails500}}
+
+	world.Run(t, options, func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Status: 500})
 		first := w.Start("first")
 		w.Publish("a")
@@ -77,7 +79,7 @@ func TestAttemptsSurviveARestart(t *testing.T) {
 
 // An HTTP client may take a used connection that breaks for a stale one, and send the request again by itself.
 func TestAConnectionThatBreaksInARequestIsAnUnknownOutcome(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.RetryUnknown), func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Hang: true}, world.Reply{Drop: true}, world.Reply{})
 		w.Start("first", "FORWARD_CONCURRENCY=1")
 		w.Publish("warm")
@@ -95,7 +97,7 @@ func TestAConnectionThatBreaksInARequestIsAnUnknownOutcome(t *testing.T) {
 
 // The first use of a wait queue takes publish.SettlingTime longer.
 func TestARetryComesWhenItWasAnnounced(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Status: http.StatusInternalServerError})
 		r := w.Start("first")
 		w.Publish("a")

@@ -15,10 +15,7 @@ import (
 
 // Without an inbox, a 500 can follow saved work. These tests show what that costs, and what teaches an operator to pay less.
 
-var (
-	withoutInbox = world.Options{Environ: []string{world.DefaultPolicy}}
-	exception    = world.Reply{Status: http.StatusInternalServerError}
-)
+var exception = world.Reply{Status: http.StatusInternalServerError}
 
 // firstDeadLetterError starts a replica, and returns the error in the dead letter of a message that gets this reply.
 func firstDeadLetterError(w *world.World, reply world.Reply, settings ...string) string {
@@ -60,7 +57,7 @@ func TestADeadLetterSaysHowToGetFewerOfItsKind(t *testing.T) {
 		"forced https":   {redirect("https://service/messages"), nil, []string{"https address"}, "FORWARD_STATUS_DONE"},
 		"a login":        {redirect("/login"), nil, []string{"credentials", health, "without doing the work"}, "FORWARD_STATUS_DONE"},
 	} {
-		world.RunCase(t, name, withoutInbox, func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
 			text := firstDeadLetterError(w, c.reply, c.settings...)
 
 			must.Contain(t, text, c.says...)
@@ -78,7 +75,7 @@ func TestTheListOfDeadLettersNamesTheCauseWithoutTheAdvice(t *testing.T) {
 		"an empty 500":    {exception, "FORWARD_STATUS_DONE=204", "the service may have saved the work before this error"},
 		"an unlisted 201": {world.Reply{Status: 201, Body: "1"}, "FORWARD_STATUS_DONE=204", "FORWARD_STATUS_DONE lacks this status"},
 	} {
-		world.RunCase(t, name, withoutInbox, func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
 			firstDeadLetterError(w, c.reply, c.setting)
 
 			groups := w.Command("dead-letters", world.Queue).Stdout
@@ -89,7 +86,7 @@ func TestTheListOfDeadLettersNamesTheCauseWithoutTheAdvice(t *testing.T) {
 }
 
 func TestTheNoticesOf500sTeachTheHealthPathAndTheSetting(t *testing.T) {
-	world.Run(t, withoutInbox, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(exception))
 		r := w.Start("first")
 		w.Publish(world.IDs("m", 30)...)
@@ -103,7 +100,7 @@ func TestTheNoticesOf500sTeachTheHealthPathAndTheSetting(t *testing.T) {
 }
 
 func TestAHandlerThatRollsBackPaysNothingForAnOutageOrFailingMessages(t *testing.T) {
-	options := world.Options{Environ: []string{world.DefaultPolicy, "FORWARD_STATUS_FAIL=500"}}
+	options := world.Options{Environ: []string{"FORWARD_STATUS_FAIL=500"}}
 
 	world.RunCase(t, "the database is down for two minutes", options, func(_ *testing.T, w *world.World) {
 		var isDown atomic.Bool
@@ -164,7 +161,7 @@ func retryFailedMessages(w *world.World, count int, reply world.Reply) {
 func TestRetriedDeadLettersThatGet500AgainDoNotHoldUpLiveMessages(t *testing.T) {
 	const deadLetters = 300
 
-	world.Run(t, withoutInbox, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
 		retryFailedMessages(w, deadLetters, exception)
 		w.Publish("good")
 		time.Sleep(5 * time.Second)
@@ -178,7 +175,7 @@ func TestRetriedDeadLettersThatGet500AgainDoNotHoldUpLiveMessages(t *testing.T) 
 func TestTheBrakeHoldsRetriedDeadLettersThatGetAGatewaysError(t *testing.T) {
 	const deadLetters = 40
 
-	world.Run(t, withoutInbox, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
 		retryFailedMessages(w, deadLetters, world.Reply{Status: http.StatusGatewayTimeout, Body: "Gateway Timeout"})
 		time.Sleep(time.Minute)
 

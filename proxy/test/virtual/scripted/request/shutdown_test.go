@@ -37,7 +37,7 @@ func TestAShutdownFinishesRequestsAndReturnsTheRestOnce(t *testing.T) {
 }
 
 func TestARequestThatOutlastsTheGraceHasAnUnknownOutcome(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.RetryUnknown), func(t *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Hang: true}, world.Reply{})
 		first := w.Start("first", "SHUTDOWN_GRACE=25s")
 		w.Publish("a")
@@ -89,10 +89,11 @@ func TestASuccessIsAckedAtShutdownEvenIfTheStoreHangs(t *testing.T) {
 
 func TestAShutdownGivesUpAllThatWaitsAndFinishesTheRequest(t *testing.T) {
 	for ordering, retrying := range map[string][]string{"none": {"failed"}, "queue": nil} {
-		world.RunCase(t, ordering, world.Options{}, func(_ *testing.T, w *world.World) {
+		world.RunCase(t, ordering, world.Options{}.With(world.Fails500), func(_ *testing.T, w *world.World) {
 			w.Script("failed", world.Reply{Status: 500})
 			w.Script("slow", world.Reply{Delay: 4 * time.Second})
-			r := w.Start("first", "ORDERING="+ordering, "FORWARD_CONCURRENCY=1", "PREFETCH=100", "FORWARD_TIMEOUT=5s", "RETRY_BACKOFF=5s")
+			r := w.Start("first", "ORDERING="+ordering, world.RetryUnknown,
+				"FORWARD_CONCURRENCY=1", "PREFETCH=100", "FORWARD_TIMEOUT=5s", "RETRY_BACKOFF=5s")
 			for _, ids := range [][]string{retrying, {"slow", "slow"}, world.IDs("backlog", 90)} {
 				w.Publish(ids...)
 				time.Sleep(100 * time.Millisecond)

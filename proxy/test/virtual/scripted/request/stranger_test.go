@@ -60,7 +60,7 @@ func (f *front) showPageToNextPosts(posts int) {
 func TestAStrangersPageHoldsTheQueueUntilItEnds(t *testing.T) {
 	for _, replicas := range []int{1, 3} {
 		for _, length := range []time.Duration{3 * time.Second, time.Minute, 20 * time.Minute} {
-			runWith204(t, fmt.Sprint(replicas, " replicas, ", length), nil, func(w *world.World, f *front) {
+			runWith204(t, fmt.Sprint(replicas, " replicas, ", length), []string{world.RetryUnknown}, func(w *world.World, f *front) {
 				w.Handle(world.Always(world.Reply{Status: http.StatusNoContent, Delay: 100 * time.Millisecond}))
 				for _, name := range world.IDs("other", replicas-1) {
 					w.Start(name)
@@ -96,14 +96,16 @@ func TestAStrangersPageHoldsTheQueueUntilItEnds(t *testing.T) {
 func TestAStrangersPageIsNeverTheLastAttempt(t *testing.T) {
 	const once = "RETRY_MAX_ATTEMPTS=1"
 	for name, settings := range map[string][]string{
-		"defaults":        nil,
+		"six attempts":    nil,
 		"one attempt":     {once},
 		"one repeat":      {"FORWARD_UNKNOWN_MAX=1"},
 		"lookup":          {once, "FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=http://" + frontAddress + "/lookup/{id}"},
 		"long work":       {once, world.LongWork, "FORWARD_SILENCE=30s"},
 		"without a claim": {once, "DEDUP_ID_FROM=header:none", "DEDUP_ON_MISSING_ID=forward"},
 	} {
-		runWith204(t, name, append(settings, "RETRY_BACKOFF=1s"), func(w *world.World, f *front) {
+		settings = append([]string{"RETRY_BACKOFF=1s", world.RetryUnknown}, settings...)
+
+		runWith204(t, name, settings, func(w *world.World, f *front) {
 			r := startProven(w)
 			f.showPageToNextPosts(8)
 			w.Publish("a")
@@ -118,7 +120,7 @@ func TestAStrangersPageIsNeverTheLastAttempt(t *testing.T) {
 }
 
 func TestTheAttemptAfterAStrangersPageOutlastsARestartAndIsTheLast(t *testing.T) {
-	runWith204(t, "restart", []string{"RETRY_MAX_ATTEMPTS=1"}, func(w *world.World, f *front) {
+	runWith204(t, "restart", []string{"RETRY_MAX_ATTEMPTS=1", world.RetryUnknown}, func(w *world.World, f *front) {
 		w.Script("a", world.Reply{Status: 500})
 		r := startProven(w)
 		f.showPageToNextPosts(1)
@@ -135,7 +137,7 @@ func TestTheAttemptAfterAStrangersPageOutlastsARestartAndIsTheLast(t *testing.T)
 }
 
 func TestTheAttemptAfterAStrangersPageOutlastsAStoreOutage(t *testing.T) {
-	runWith204(t, "the store fails with the answer", []string{"RETRY_MAX_ATTEMPTS=1"}, func(w *world.World, f *front) {
+	runWith204(t, "the store fails with the answer", []string{"RETRY_MAX_ATTEMPTS=1", world.RetryUnknown}, func(w *world.World, f *front) {
 		startProven(w)
 		f.intercept(func(r *http.Request) *world.Reply {
 			if r.Method != http.MethodPost {
@@ -158,7 +160,7 @@ func TestTheAttemptAfterAStrangersPageOutlastsAStoreOutage(t *testing.T) {
 
 func TestAStrangersPageStaysAnUnknownOutcome(t *testing.T) {
 	for setting, posts := range map[string]int{"FORWARD_ON_UNKNOWN=deadletter": 1, "FORWARD_UNKNOWN_MAX=0": 1, "RETRY_MAX_AGE=100s": 3} {
-		runWith204(t, setting, []string{setting, "RETRY_BACKOFF=1s"}, func(w *world.World, f *front) {
+		runWith204(t, setting, []string{world.RetryUnknown, setting, "RETRY_BACKOFF=1s"}, func(w *world.World, f *front) {
 			r := startProven(w)
 			f.showPageToNextPosts(100)
 			w.Publish("a")
@@ -176,7 +178,9 @@ func TestAStrangersPageStaysAnUnknownOutcome(t *testing.T) {
 
 func TestAnUnlisted2xxCountsUnlessTheHealthPathFails(t *testing.T) {
 	for name, settings := range map[string][]string{"healthy": nil, "no health path": {"FORWARD_HEALTH_PATH="}} {
-		runWith204(t, name, append(settings, "RETRY_BACKOFF=1s", "FORWARD_BRAKE_AFTER=4"), func(w *world.World, _ *front) {
+		settings = append(settings, "RETRY_BACKOFF=1s", "FORWARD_BRAKE_AFTER=4", world.RetryUnknown)
+
+		runWith204(t, name, settings, func(w *world.World, _ *front) {
 			w.Script("a", world.Reply{Body: "Deprecated: strlen()"})
 			r := startProven(w)
 			w.Publish("a")
@@ -195,7 +199,7 @@ func TestAnUnlisted2xxCountsUnlessTheHealthPathFails(t *testing.T) {
 }
 
 func TestThePageSaysThatAStrangerAnswers(t *testing.T) {
-	runWith204(t, "running and starting", nil, func(w *world.World, f *front) {
+	runWith204(t, "running and starting", []string{world.RetryUnknown}, func(w *world.World, f *front) {
 		running := startProven(w)
 		f.showPage()
 		w.Publish("a")
@@ -213,7 +217,7 @@ func TestThePageSaysThatAStrangerAnswers(t *testing.T) {
 }
 
 func TestAnOrderedQueueKeepsItsOrderThroughAStrangersPage(t *testing.T) {
-	runWith204(t, "two replicas", []string{"ORDERING=queue"}, func(w *world.World, f *front) {
+	runWith204(t, "two replicas", []string{"ORDERING=queue", world.RetryUnknown}, func(w *world.World, f *front) {
 		startProven(w)
 		w.Start("standby")
 		f.showPage()
@@ -229,7 +233,7 @@ func TestAnOrderedQueueKeepsItsOrderThroughAStrangersPage(t *testing.T) {
 
 func TestBatchesWaitOutAStrangersPage(t *testing.T) {
 	for _, done := range []string{"FORWARD_STATUS_DONE=204", "FORWARD_STATUS_DONE="} {
-		runWith204(t, done, []string{done, "FORWARD_BATCH=20", "FORWARD_BRAKE_AFTER=1"}, func(w *world.World, f *front) {
+		runWith204(t, done, []string{done, "FORWARD_BATCH=20", "FORWARD_BRAKE_AFTER=1", world.RetryUnknown}, func(w *world.World, f *front) {
 			story.ListOutcomes(w)
 			r := startProven(w)
 			w.Publish(world.IDs("filler", 600)...)
@@ -254,7 +258,7 @@ func TestBatchesWaitOutAStrangersPage(t *testing.T) {
 }
 
 func TestJobsWaitOutAStrangersPage(t *testing.T) {
-	runWith204(t, "accepted with 202", []string{world.LongWork, "FORWARD_SILENCE=30s"}, func(w *world.World, f *front) {
+	runWith204(t, "accepted with 202", []string{world.LongWork, "FORWARD_SILENCE=30s", world.RetryUnknown}, func(w *world.World, f *front) {
 		r := startProven(w)
 		w.Handle(world.Always(world.Accept))
 		f.showPage()

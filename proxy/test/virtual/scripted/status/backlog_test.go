@@ -144,7 +144,7 @@ func TestAReplicaThatSharesNoWorkCausesNoAlarm(t *testing.T) {
 
 func TestGoodMessagesDoNotWaitForAProgramThatHangs(t *testing.T) {
 	for _, quiet := range []time.Duration{10 * time.Second, 50 * time.Second, 5 * time.Minute} {
-		world.RunCase(t, quiet.String(), world.Options{}, func(t *testing.T, w *world.World) {
+		world.RunCase(t, quiet.String(), world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Reply{Status: http.StatusInternalServerError}))
 			w.Script("good", world.Reply{})
 			w.StartOtherConsumer(1, world.Hangs)
@@ -176,7 +176,7 @@ func TestABrakedReplicaKeepsYieldingToAProgramThatWorks(t *testing.T) {
 
 func TestABrakedReplicaHandsOverToAStandbyThatTheBrokerDoesNotCount(t *testing.T) {
 	for name, failure := range map[string]world.Reply{"500": {Status: http.StatusInternalServerError}, "no answer": {Hang: true}} {
-		world.RunCase(t, name, story.WithSingleActiveConsumer(), func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, story.WithSingleActiveConsumer(world.RetryUnknown), func(t *testing.T, w *world.World) {
 			w.Handle(func(r world.Request) world.Reply {
 				if strings.HasPrefix(r.Replica, "broken") {
 					return failure
@@ -196,7 +196,7 @@ func TestABrakedReplicaHandsOverToAStandbyThatTheBrokerDoesNotCount(t *testing.T
 }
 
 func TestABrakedReplicaHandsBackToAStandbyThatWasRepaired(t *testing.T) {
-	world.Run(t, story.WithSingleActiveConsumer(), func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithSingleActiveConsumer(world.Fails500), func(t *testing.T, w *world.World) {
 		story.BreakServiceOf(w, "first")
 		w.Start("first")
 		time.Sleep(time.Second)
@@ -213,7 +213,7 @@ func TestABrakedReplicaHandsBackToAStandbyThatWasRepaired(t *testing.T) {
 }
 
 func TestABrakedReplicaHandsOverAgainAfterItsStandbyWasBrieflyAway(t *testing.T) {
-	world.Run(t, story.WithSingleActiveConsumer(), func(_ *testing.T, w *world.World) {
+	world.Run(t, story.WithSingleActiveConsumer(world.Fails500), func(_ *testing.T, w *world.World) {
 		story.BreakServiceOf(w, "broken")
 		w.Start("broken")
 		time.Sleep(time.Second)
@@ -236,7 +236,7 @@ func TestABrakedReplicaHandsOverAgainAfterItsStandbyWasBrieflyAway(t *testing.T)
 }
 
 func TestABrakedReplicaComesBackIfItsStandbyWasKilled(t *testing.T) {
-	world.Run(t, story.WithSingleActiveConsumer(), func(t *testing.T, w *world.World) {
+	world.Run(t, story.WithSingleActiveConsumer(world.Fails500), func(t *testing.T, w *world.World) {
 		story.BreakServiceOf(w, "broken")
 		w.Start("broken")
 		time.Sleep(time.Second)
@@ -256,7 +256,7 @@ func TestABrakedReplicaComesBackIfItsStandbyWasKilled(t *testing.T) {
 }
 
 func TestAnAlarmThatHoldsRetriesIsNamed(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World) {
 		const notice = "alarm holds the retries"
 
 		story.BreakServiceOf(w, "broken")

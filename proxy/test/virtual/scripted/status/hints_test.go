@@ -78,7 +78,7 @@ func TestASkippedDeferralOfRebusIsPointedOut(t *testing.T) {
 }
 
 func TestTheLogNamesADeadLetterAsTheNextStep(t *testing.T) {
-	story.RunUnbraked(t, []string{"FORWARD_ON_UNKNOWN=deadletter"}, func(w *world.World, _ *world.Replica) {
+	story.RunUnbraked(t, nil, func(w *world.World, _ *world.Replica) {
 		w.Script("a", world.Reply{Drop: true})
 		story.Deliver(w, world.Message("a"))
 		w.WantLogged(1, "the outcome of a request is unknown", "next=dead-letter")

@@ -10,7 +10,7 @@ import (
 )
 
 func TestThePageSaysWhenAnIdleServiceLastAnswered(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		r := w.Start("first")
 		time.Sleep(5*time.Minute + time.Second)
 		must.Contain(t, story.StatusPageOf(r), "last answered 5 min")

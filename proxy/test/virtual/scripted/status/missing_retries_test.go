@@ -19,7 +19,7 @@ const (
 )
 
 // awaiting sends the first retry to awaitedQueue. The brake is off, because it would hold the first attempts.
-var awaiting = world.Options{Environ: []string{"RETRY_BACKOFF=30s,10m", "FORWARD_BRAKE_AFTER=0"}}
+var awaiting = world.Options{Environ: []string{"RETRY_BACKOFF=30s,10m", "FORWARD_BRAKE_AFTER=0", world.Fails500}}
 
 // parkRetries starts a replica, and returns while these messages are in awaitedQueue after their first reply.
 func parkRetries(w *world.World, first world.Reply, ids ...string) *world.Replica {
@@ -213,7 +213,7 @@ func TestARetryThatWaitsAgainAtAnotherReplicaIsNotMissing(t *testing.T) {
 			for _, id := range ids {
 				w.ScriptLookup(id, world.Reply{Status: 500})
 			}
-			first := w.Start("first", "RETRY_BACKOFF=1m", "FORWARD_TIMEOUT=10s")
+			first := w.Start("first", "RETRY_BACKOFF=1m", "FORWARD_TIMEOUT=10s", world.RetryUnknown)
 			w.Handle(world.Always(world.Reply{Drop: true}))
 			for _, id := range ids { // over two of the periods of which a replica remembers ten messages each
 				w.Publish(id)
@@ -227,7 +227,7 @@ func TestARetryThatWaitsAgainAtAnotherReplicaIsNotMissing(t *testing.T) {
 		})
 	}
 
-	thirdIsLast := world.Options{Environ: []string{"RETRY_BACKOFF=1s,30s", "RETRY_MAX_ATTEMPTS=3"}}
+	thirdIsLast := world.Options{Environ: []string{"RETRY_BACKOFF=1s,30s", "RETRY_MAX_ATTEMPTS=3", world.Fails500}}
 	world.RunCase(t, "the brake holds its last attempt", thirdIsLast, func(_ *testing.T, w *world.World) {
 		ids := world.IDs("m", 15)
 		w.Handle(world.Always(world.Reply{Status: 500}))

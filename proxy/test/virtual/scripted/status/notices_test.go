@@ -84,7 +84,7 @@ func TestLongRequestsAreInformationUntilOneTimesOut(t *testing.T) {
 }
 
 func TestTroubleBetweenTwoRoundsIsLogged(t *testing.T) {
-	world.RunCase(t, "the brake", world.Options{}, func(_ *testing.T, w *world.World) {
+	world.RunCase(t, "the brake", world.Options{}.With(world.Fails500), func(_ *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Status: http.StatusInternalServerError}))
 		r := w.Start("first", "FORWARD_BRAKE_AFTER=3")
 		w.Publish("a", "b", "c")
@@ -117,7 +117,7 @@ func TestNoNoticePutsTheServicesAnswerIntoTheLog(t *testing.T) {
 	const private = "card 4111"
 
 	for notice, code := range map[string]int{"brake": http.StatusInternalServerError, "unlisted-2xx": http.StatusOK} {
-		world.RunCase(t, notice, world.Options{Environ: []string{"FORWARD_STATUS_DONE=204"}}, func(t *testing.T, w *world.World) {
+		test := func(t *testing.T, w *world.World) {
 			w.Handle(world.Always(world.Reply{Status: code, Body: private}))
 			r := w.Start("first")
 			w.Publish(world.IDs("m", 40)...)
@@ -126,7 +126,11 @@ func TestNoNoticePutsTheServicesAnswerIntoTheLog(t *testing.T) {
 			must.Contain(t, r.Command("inspect", world.Queue).Stdout, "; response: "+private)
 			must.Contain(t, fmt.Sprint(w.Logs()), "notice="+notice)
 			must.Omit(t, fmt.Sprint(w.Logs()), private)
-		})
+		}
+
+		options := world.Options{Environ: []string{"FORWARD_STATUS_DONE=204"}}
+		world.RunCase(t, notice, options, test)
+		world.RunCase(t, notice+" under retry", options.With(world.RetryUnknown), test)
 	}
 }
 

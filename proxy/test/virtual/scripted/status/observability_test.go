@@ -63,7 +63,7 @@ func TestTheBrakeNamesWhatAStatusMayMean(t *testing.T) {
 
 // Each series is there before its first event, so that a rate over the first is right. None comes or goes with messages.
 func TestSeriesExistFromTheStart(t *testing.T) {
-	story.RunUnbraked(t, []string{"FORWARD_CONCURRENCY=2", "PREFETCH=5"}, func(w *world.World, r *world.Replica) {
+	story.RunUnbraked(t, []string{"FORWARD_CONCURRENCY=2", "PREFETCH=5", world.Fails500}, func(w *world.World, r *world.Replica) {
 		time.Sleep(time.Second)
 		for selector, values := range map[string]string{
 			"deliveries_total{outcome":      "done unrecorded duplicate dead_letter parked returned",
@@ -121,7 +121,7 @@ func TestAnIdleReplicaNoticesAStoreOutage(t *testing.T) {
 }
 
 func TestMetricsCountEveryWayOutOnce(t *testing.T) {
-	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.RetryUnknown), func(t *testing.T, w *world.World) {
 		r := w.Start("first", "RETRY_MAX_ATTEMPTS=2", "FORWARD_TIMEOUT=1s", "FORWARD_BRAKE_AFTER=0", "PREFETCH=100")
 		for kind, c := range map[string]struct {
 			n       int

@@ -15,7 +15,7 @@ import (
 )
 
 func TestOfFailedAttemptsInARowTheFirstIsLogged(t *testing.T) {
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(_ *testing.T, w *world.World) {
 		w.Script("a", story.RepliesWith(500, 500, 200)...)
 		w.Start("first")
 		w.Publish("a")
@@ -26,7 +26,7 @@ func TestOfFailedAttemptsInARowTheFirstIsLogged(t *testing.T) {
 }
 
 func TestTheNextAttemptIsReportedWithTheBrakeInMind(t *testing.T) {
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(_ *testing.T, w *world.World) {
 		later := story.DeferredBy(3600)
 		later.Delay = 3 * time.Second
 		w.Script("dead", world.Reply{Delay: time.Second, Status: 400})
@@ -79,7 +79,7 @@ func TestAConflictStaysListedWhenTheOtherMessageSucceeds(t *testing.T) {
 		if list := r.Queues[0].RecentFailures(); len(list) != 1 || list[0].ID != "a" || list[0].Why != "dead letter: conflict" {
 			t.Errorf("recent failures: %+v", list)
 		}
-		w.WantText("the log", w.Logged("dead letter")[0].String(), "the same event, discard", "under a new ID")
+		w.WantText("the log", w.Logged("dead letter", "level=WARN")[0].String(), "the same event, discard", "under a new ID")
 	})
 }
 
@@ -89,7 +89,7 @@ func TestDeadLettersWithoutAnIDAreCountedAndExplained(t *testing.T) {
 		w.Publish("", "", "")
 		time.Sleep(time.Minute)
 		w.Want("the count", r.Queues[0].MissingIDDeadLetters(), int64(3))
-		w.WantText("the log", w.Logged("dead letter")[0].String(), "message_id", "DEDUP_ON_MISSING_ID=hash")
+		w.WantText("the log", w.Logged("dead letter", "level=WARN")[0].String(), "message_id", "DEDUP_ON_MISSING_ID=hash")
 	})
 }
 
@@ -105,7 +105,7 @@ func TestBodiesThatGiveNoRequestBrakeAndNameTheSetting(t *testing.T) {
 }
 
 func TestThreeAnswers409InARowGiveAHintUntilASuccess(t *testing.T) {
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.RetryUnknown), func(_ *testing.T, w *world.World) {
 		w.Script("a", story.RepliesWith(409, 409, 503, 409, 409, 409, 200)...)
 		r := w.Start("first", "RETRY_BACKOFF=1s", "FORWARD_BRAKE_AFTER=0")
 		w.Publish("a")
@@ -123,7 +123,7 @@ func TestThreeAnswers409InARowGiveAHintUntilASuccess(t *testing.T) {
 }
 
 func TestTheStatusCountsWhatBecameOfMessages(t *testing.T) {
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.RetryUnknown), func(_ *testing.T, w *world.World) {
 		w.Script("a", story.RepliesWith(502, 500, 500, 503, 503, 503, 200)...)
 		w.Script("b", world.Reply{Status: 400})
 		r := w.Start("first", "RETRY_BACKOFF=1s", "FORWARD_BRAKE_AFTER=0")

@@ -141,7 +141,7 @@ func requestSpan(parent, attempt, status, outcome string, more map[string]string
 
 func TestSpansOfARetryADuplicateAndADeadLetter(t *testing.T) {
 	receiver := newSpanReceiver(t, 0)
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(_ *testing.T, w *world.World) {
 		w.Script("a", story.RepliesWith(500, 200)...)
 		w.Script("b", world.Reply{Status: 400})
 		r := w.Start("first", receiver.setting, "OTEL_SERVICE_NAME=payments", "OTEL_EXPORTER_OTLP_HEADERS=api-key=a%20b",
@@ -183,7 +183,7 @@ func TestSpansOfARetryADuplicateAndADeadLetter(t *testing.T) {
 // The last spans leave only with the shutdown.
 func TestATraceContinuesThroughAWaitQueueIntoTheDeadLetter(t *testing.T) {
 	receiver := newSpanReceiver(t, 0)
-	world.Run(t, world.Options{}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{}.With(world.Fails500), func(_ *testing.T, w *world.World) {
 		w.Script("a", world.Reply{Status: 500})
 		r := w.Start("first", strings.Replace(receiver.setting, "OTLP_", "OTLP_TRACES_", 1)+"v1/traces", "RETRY_BACKOFF=32s", "RETRY_MAX_ATTEMPTS=2")
 		w.PublishTo(world.Queue, amqp.Publishing{MessageId: "a", Headers: amqp.Table{"traceparent": sampledParent}})

@@ -47,7 +47,7 @@ func stopCauses() map[string]stopCause {
 	serviceDown := func(w *world.World, _ *world.Replica, on bool) { w.SetDown(world.ServiceAddress, on) }
 	storeDown := func(w *world.World, _ *world.Replica, on bool) { w.SetStoreDown(on) }
 	paused := func(_ *world.World, r *world.Replica, on bool) { r.SetPaused(on) }
-	ordered := []string{"ORDERING=queue", "PREFETCH=1"}
+	ordered := []string{"ORDERING=queue", world.RetryUnknown, "PREFETCH=1"}
 
 	return map[string]stopCause{
 		"service outage":          {notice: "service", set: serviceDown},
@@ -348,7 +348,9 @@ func TestAStopThatCostsNoMessageRaisesNoWarning(t *testing.T) {
 }
 
 func TestAPauseWarnsOfABacklogThatWasAlreadyOld(t *testing.T) {
-	runWithLimits(t, "it expires early in the pause", keepingDropped(story.ExpiringAfter(2*time.Minute)), nil, func(_ *testing.T, w *world.World) {
+	twoMinutes := keepingDropped(story.ExpiringAfter(2 * time.Minute))
+
+	runWithLimits(t, "it expires early in the pause", twoMinutes, nil, func(_ *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Delay: 20 * time.Second}))
 		r := story.StartSettled(w, "first")
 		w.Publish(world.IDs("order", 60)...)

@@ -12,7 +12,7 @@ import (
 )
 
 func TestTimeoutsInLineAdviseALowerConcurrency(t *testing.T) {
-	options := world.Options{Environ: []string{world.DefaultPolicy, "QUEUES=a,b,c,d,other", "QUEUE_OTHER_FORWARD_URL=http://other:80/"}}
+	options := world.Options{Environ: []string{"QUEUES=a,b,c,d,other", "QUEUE_OTHER_FORWARD_URL=http://other:80/"}}
 
 	start := func(w *world.World, settings ...string) *world.Replica {
 		w.ServeServiceAt("other:80")
@@ -62,7 +62,7 @@ func TestEveryNoticeOfTimeoutsBeginsWithTheWorkers(t *testing.T) {
 func TestARequestThatASilentStoreCutOffAdvisesALongerLease(t *testing.T) {
 	play := func(w *world.World, settings ...string) status.Notice {
 		w.Handle(world.Always(world.Reply{Delay: 30 * time.Second}))
-		r := w.Start("first", append(settings, world.DefaultPolicy)...)
+		r := w.Start("first", settings...)
 		w.Publish("a", "b", "c", "d")
 
 		w.Until(9 * time.Second)
@@ -112,10 +112,10 @@ func TestTheNoticeOfDeadLettersAdvisesOnTheCauseOfTheirUnknownOutcome(t *testing
 			world.Reply{Status: http.StatusInternalServerError},
 			"why its answer does not confirm", proxyTimeout,
 		},
-		"after the last resend": {[]string{"FORWARD_ON_UNKNOWN=retry", "FORWARD_UNKNOWN_MAX=1"}, lateGateway, proxyTimeout, ownTimeout},
+		"after the last resend": {[]string{world.RetryUnknown, "FORWARD_UNKNOWN_MAX=1"}, lateGateway, proxyTimeout, ownTimeout},
 		"a rejection":           {nil, world.Reply{Status: http.StatusUnprocessableEntity}, "rabbitonce console", anyAdvice},
 	} {
-		world.RunCase(t, name, world.Options{Environ: []string{world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
 			w.Script("order", tc.reply)
 			r := w.Start("first", tc.settings...)
 			w.Publish("order")
@@ -129,7 +129,7 @@ func TestTheNoticeOfDeadLettersAdvisesOnTheCauseOfTheirUnknownOutcome(t *testing
 }
 
 func TestTheAdviceOnAnUnknownOutcomeEndsWithItsDeadLetter(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{world.DefaultPolicy, world.SharedStore}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: []string{world.SharedStore}}, func(t *testing.T, w *world.World) {
 		w.Script("slow", world.Reply{Hang: true})
 		w.Script("invalid", world.Reply{Status: http.StatusUnprocessableEntity})
 		r := w.Start("first")
@@ -148,7 +148,7 @@ func TestTheAdviceOnAnUnknownOutcomeEndsWithItsDeadLetter(t *testing.T) {
 }
 
 func TestADeadLetterWithoutAnAnswerNamesItsCause(t *testing.T) {
-	options := world.Options{Environ: []string{world.DefaultPolicy, world.SharedStore}}
+	options := world.Options{Environ: []string{world.SharedStore}}
 	causes := func(w *world.World) string { return w.Command("dead-letters", world.Queue).Stdout }
 
 	world.RunCase(t, "a crash", options, func(t *testing.T, w *world.World) {
@@ -193,7 +193,7 @@ func TestADeadLetterWithoutAnAnswerNamesItsCause(t *testing.T) {
 }
 
 func TestAChosenRetryRaisesNoNoticeOfItsRepeats(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{"FORWARD_ON_UNKNOWN=retry"}}, func(_ *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: []string{world.RetryUnknown}}, func(_ *testing.T, w *world.World) {
 		w.Script("order", world.Reply{Hang: true}, world.Reply{Drop: true}, world.Reply{})
 		killed := w.Start("killed")
 		w.Publish("order")
@@ -219,9 +219,9 @@ func TestThePageNamesTheHealthPathIfABrokenServiceCountsAsUp(t *testing.T) {
 		notice   string
 		check    func(testing.TB, string, ...string)
 	}{
-		"a balancer hangs up": {nil, hangUp, 2, "waiting", must.Contain},
-		"on a busy queue":     {nil, hangUp, 30, "brake", must.Contain},
-		"by default":          {[]string{world.DefaultPolicy}, hangUp, 2, "dead-letters", must.Contain},
+		"a balancer hangs up": {[]string{world.RetryUnknown}, hangUp, 2, "waiting", must.Contain},
+		"on a busy queue":     {[]string{world.RetryUnknown}, hangUp, 30, "brake", must.Contain},
+		"by default":          {nil, hangUp, 2, "dead-letters", must.Contain},
 		"only 503":            {nil, unavailable, 2, "waiting", must.Contain},
 		"it is set":           {[]string{"FORWARD_HEALTH_PATH=/health"}, unavailable, 2, "waiting", must.Omit},
 		"a rate limit":        {nil, world.Reply{Status: http.StatusTooManyRequests}, 2, "waiting", must.Omit},

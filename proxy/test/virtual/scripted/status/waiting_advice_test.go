@@ -10,7 +10,7 @@ import (
 )
 
 func TestAWaitingDuplicateKeepsTheListedFailure(t *testing.T) {
-	world.Run(t, world.Options{Environ: []string{"RETRY_BACKOFF=10m"}}, func(t *testing.T, w *world.World) {
+	world.Run(t, world.Options{Environ: []string{"RETRY_BACKOFF=10m", world.Fails500}}, func(t *testing.T, w *world.World) {
 		w.Script("order", world.Reply{Status: http.StatusInternalServerError, Body: "the ledger is closed"})
 		w.Start("first")
 		w.Publish("order")

@@ -66,6 +66,9 @@ func TestWaitingLettersOfAnotherReplicaAreFound(t *testing.T) {
 func TestAMissingDeadLetterQueueIsRarelyAskedForAndNeverDeclared(t *testing.T) {
 	for mode, most := range map[string]int{"queue": 4*3 + 4, "reject": 0} {
 		settings := []string{"DEADLETTER_MODE=" + mode, "RABBITMQ_MANAGEMENT_URL=http://" + world.ManagementAddress} // no keep-alive looks
+		if mode == "reject" {
+			settings = append(settings, world.RetryUnknown)
+		}
 		world.RunCase(t, mode, world.Options{Environ: settings}, func(t *testing.T, w *world.World) {
 			w.Start("first")
 			w.Until(3 * time.Hour)

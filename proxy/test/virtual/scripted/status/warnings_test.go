@@ -39,7 +39,7 @@ func TestAReplyThatCannotBePublishedIsAStandingWarning(t *testing.T) {
 	}{
 		"direct reply-to":  {replyTo: direct, warnings: 1},
 		"a named queue":    {replyTo: "replies", warnings: 1},
-		"in a batch":       {settings: "FORWARD_BATCH=10", replyTo: direct, warnings: 1},
+		"in a batch":       {settings: "FORWARD_BATCH=10 " + world.RetryUnknown, replyTo: direct, warnings: 1},
 		"publishing is on": {settings: "PUBLISH_TO=amq.default/amq.*", replyTo: direct},
 		"replies are on":   {settings: "REPLY_TO=replies", replyTo: "replies"},
 		"an event":         {},
