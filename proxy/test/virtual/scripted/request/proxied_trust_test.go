@@ -32,18 +32,19 @@ func TestAMisroutedProbeDoesNotStallAHealthyQueue(t *testing.T) {
 	}
 }
 
-// By default every attempt is a last one, so the probe is asked before it, and only a trial shows that the probe is wrong.
-func TestByDefaultAMisroutedProbeStallsAHealthyQueueOnce(t *testing.T) {
+// By default every attempt is a last one, so a retry asks the probe first, and is never the trial that could prove it wrong.
+func TestByDefaultANewMessageEndsTheStallOfAMisroutedProbe(t *testing.T) {
 	runBehind(t, "a dead backend", likeNginx, withQuickRetries(), func(w *world.World, f *front) {
 		f.answerProbes(nginxPage(502))
-		w.Script("a", world.Reply{Status: 503}, world.Reply{})
-		w.Script("b", world.Reply{Status: 503}, world.Reply{})
-		startProven(w)
+		w.Script("deferred", world.Reply{Status: 503}, world.Reply{})
+		r := startProven(w)
 
-		story.PublishThenWait(w, 2*time.Minute, "a")
-		story.PublishThenWait(w, 2*time.Minute, "b")
+		story.PublishThenWait(w, 2*time.Minute, "deferred")
+		story.PublishThenWait(w, 15*time.Second, "new")
 
-		w.WantRequests("before #1 200", "a #1 503", "a #2 200 +1m..1m10s", "b #1 503 @2m10s", "b #2 200 +800ms..1s")
+		w.WantRequests("before #1 200", "deferred #1 503", "deferred #2 200", "new #1 200")
+		w.WantLogged(1, probeLies)
+		r.WantState("consuming")
 		w.WantFinished()
 	})
 }
