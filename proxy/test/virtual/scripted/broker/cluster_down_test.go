@@ -249,7 +249,7 @@ func TestAFullQueueBehindOneAddressCausesNoReconnect(t *testing.T) {
 
 		w.Handle(world.Always(world.Reply{Status: http.StatusBadRequest}))
 		r := w.Start("first")
-		publishEachSecond(w, world.IDs("order", 60))
+		publishEachSecond(w, world.IDs("order", 38)) // after 40 s, the wait queue is empty for a moment
 
 		r.WantMetric("rabbitonce_dead_letter_publishing_up", 0)
 		w.WantLogged(0, "confirms no messages")
