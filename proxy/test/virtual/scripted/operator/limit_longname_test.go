@@ -126,7 +126,7 @@ func TestAnArgumentBehindACutAnswerDoesNotCountAsAbsent(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		notice := story.ShownNotice(r, "dropped")
-		must.Contain(t, notice.RemedyFor(queue).String(), "list_queues", "arguments", "--from NAME")
+		must.Contain(t, notice.RemedyFor(queue).String(), "name arguments policy", "list_policies", "--from NAME")
 		must.Omit(t, notice.Meanwhile, "unless a policy")
 	})
 }
