@@ -1,9 +1,8 @@
 package pipeline
 
 import (
-	"time"
-
 	"slices"
+	"time"
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/policy"

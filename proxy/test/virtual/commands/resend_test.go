@@ -134,7 +134,7 @@ func TestTheRefusalOfAnEditLeadsToACorrection(t *testing.T) {
 	const corrected = "a corrected body"
 
 	for name, correctedID := range map[string]string{"with a new ID": "order-b", "with the same ID": "order"} {
-		world.RunCase(t, name, world.Options{Environ: []string{world.SharedStore, world.DefaultPolicy}}, func(t *testing.T, w *world.World) {
+		world.RunCase(t, name, world.Options{Environ: []string{world.SharedStore}}, func(t *testing.T, w *world.World) {
 			w.Handle(func(r world.Request) world.Reply {
 				if r.Body == corrected {
 					return world.Reply{Status: http.StatusOK}
