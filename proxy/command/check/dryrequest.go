@@ -140,8 +140,8 @@ func postDryRequest(
 	if result.Outcome == forward.Done && batchcodec.ListsOutcomes(result.Excerpt) {
 		const message = "the handler answers with a list of outcomes, but batches are off: " +
 			"a message would count as done whatever it lists"
-		const remedy = "set FORWARD_BATCH=100, and let the handler answer 503 to a request without the header " +
-			"Delivery-Batch"
+		const remedy = "set FORWARD_BATCH=100, choose the FORWARD_ON_UNKNOWN that batches require, " +
+			"and let the handler answer 503 to a request without the header Delivery-Batch"
 		return subject.fail(message, remedy), result
 	}
 	return judgeDryRequest(subject, client.Target(), result), result
