@@ -48,7 +48,7 @@ func lacksChunks(in *bufio.Reader) bool {
 
 // peekEquals reports whether the next bytes of in are text, without consuming them.
 func peekEquals(in *bufio.Reader, text string) bool {
-	next, _ := in.Peek(len(text))
+	next, _ := in.Peek(len(text)) //nolint:errcheck // fewer bytes differ from the text
 	return string(next) == text
 }
 

@@ -239,7 +239,7 @@ func (c *Client) checkPlainHTTP(ctx context.Context) error {
 
 	// A TLS server may hang up at any point, so ignore errors and examine whatever has arrived.
 	_, _ = fmt.Fprintf(socket, "GET %s HTTP/1.0\r\nHost: %s\r\n\r\n", MissingPath, c.headers.Load().encodedHost)
-	answer, _ := io.ReadAll(io.LimitReader(socket, maxTLSRefusal))
+	answer, _ := io.ReadAll(io.LimitReader(socket, maxTLSRefusal)) //nolint:errcheck // see above
 
 	requiresTLS := isTLSAlert(answer) || tlsRefusals.Match(answer)
 	c.tlsPort.Store(requiresTLS)
