@@ -56,7 +56,7 @@ func TestOnlyAnAnswerWithTheDoneTextSucceeds(t *testing.T) {
 		"in one that is encoded": {"orders", 302, "Location: /login?a=%2forders&b=%252Forders", "", Unknown},
 	} {
 		overBothProtocols(t, name, answerWith(c.status, c.header, c.body), func(t *testing.T, url string) {
-			client := newTestClient(t, url, func(cfg *Config) {
+			client := newTestClient(t, url, withInbox, func(cfg *Config) {
 				cfg.StatusDone = Statuses{{200, 302}, {409, 409}}
 				cfg.DoneText = c.text
 				cfg.FailText = "Oops"

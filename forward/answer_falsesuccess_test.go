@@ -166,7 +166,7 @@ func TestDeliveryActionCannotHideAnError(t *testing.T) {
 			w.Header().Set(actionHeader, c.action)
 			w.WriteHeader(c.status)
 		})
-		checkOutcome(t, newTestClient(t, server.URL, listingDone(204)).Post(t.Context(), &Request{}), c.want)
+		checkOutcome(t, newTestClient(t, server.URL, listingDone(204), withInbox).Post(t.Context(), &Request{}), c.want)
 	}
 }
 

@@ -21,7 +21,7 @@ func postFor(t *testing.T, answer string) (result Result, kept bool) {
 	})
 	defer server.close()
 
-	client := newTestClient(t, server.url())
+	client := newTestClient(t, server.url(), withInbox)
 	client.rememberHTTP()
 	result = client.Post(t.Context(), &Request{})
 

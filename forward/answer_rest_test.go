@@ -98,6 +98,7 @@ func TestHowALongAnswerEndsDecides(t *testing.T) {
 					c.finish(e)
 				}
 				client := newPipeClient(t, handle, func(cfg *Config) {
+					withInbox(cfg)
 					if c.config != nil {
 						c.config(cfg)
 					}

@@ -88,7 +88,7 @@ func TestAnswers(t *testing.T) {
 						}
 					}
 				})
-				client := newTestClient(t, server.url())
+				client := newTestClient(t, server.url(), withInbox)
 				client.rememberHTTP() // as after an earlier answer
 				result := client.Post(t.Context(), &Request{Body: []byte("x")})
 				checkOutcome(t, result, c.want)

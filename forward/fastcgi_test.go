@@ -152,7 +152,8 @@ func TestPHPErrorsJoinEveryAnswerToABatchButAList(t *testing.T) {
 			c.send(record(7, "no database") + record(6, "Status: 500\r\n\r\n"+body) + record(3, strings.Repeat("\x00", 8)))
 			c.untilClosed()
 		})
-		result := newTestClient(t, "fastcgi://"+server.listener.Addr().String()+"/a.php").Post(t.Context(), &Request{Batch: 1})
+		client := newTestClient(t, "fastcgi://"+server.listener.Addr().String()+"/a.php", withInbox)
+		result := client.Post(t.Context(), &Request{Batch: 1})
 		wantEqual(t, "excerpt", want, string(result.Excerpt))
 	}
 }

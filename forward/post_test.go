@@ -23,7 +23,7 @@ func TestPostEveryStatus(t *testing.T) {
 		w.Header().Set("Location", "/elsewhere")
 		w.WriteHeader(status)
 	})
-	client := newTestClient(t, server.URL)
+	client := newTestClient(t, server.URL, withInbox)
 	for status := 200; status <= 599; status++ {
 		result := client.Post(t.Context(), &Request{IdempotencyKey: strconv.Itoa(status), Body: []byte("x")})
 		want := Result{Outcome: wantOutcomeOfHandler(status), Status: status, Elapsed: result.Elapsed, Waited: result.Waited}
@@ -100,7 +100,7 @@ func TestPostAnswers(t *testing.T) {
 				conn.request()
 				conn.send(c.answer)
 			})
-			client := newTestClient(t, server.url())
+			client := newTestClient(t, server.url(), withInbox)
 			client.rememberHTTP() // as after an earlier answer
 			result := client.Post(t.Context(), &Request{IdempotencyKey: "k", Body: []byte("x")})
 			checkOutcome(t, result, c.want)

@@ -120,7 +120,7 @@ const answerOK = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 // newTestClient returns a client with a short timeout, closed when the test ends.
 func newTestClient(t *testing.T, url string, change ...func(*Config)) *Client {
 	t.Helper()
-	cfg := Config{URL: url, Timeout: 20 * time.Second, Concurrency: 4, OnUnknown: UnknownRetry, UnknownMax: 3}
+	cfg := Config{URL: url, Timeout: 20 * time.Second, Concurrency: 4, OnUnknown: UnknownDeadLetter, UnknownMax: 3}
 	for _, f := range change {
 		f(&cfg)
 	}
@@ -132,6 +132,9 @@ func newTestClient(t *testing.T, url string, change ...func(*Config)) *Client {
 	c.knocker.readsOn.Store(true)         // as after a knock of two bytes
 	return c
 }
+
+// withInbox makes a 500 a failure, so that a test can tell it from an answer that was not understood.
+func withInbox(cfg *Config) { cfg.OnUnknown = UnknownRetry }
 
 func checkOutcome(t *testing.T, got Result, want Outcome) {
 	t.Helper()
