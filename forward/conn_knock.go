@@ -12,7 +12,7 @@ import (
 //
 // A server that takes its first read for the whole request would answer the knock, maybe with a success. So until a server
 // has shown that it reads on, the knock has a second byte, which must be read too. A runtime such as Node reads that byte
-// even if its program does not, so the server must then also stay silent for trialSilence.
+// even if its program does not, so the server must once also stay silent for trialSilence.
 //
 // The kernel's report only chooses the moment of that write. If it is wrong, the request is as safe as without a knock.
 // If there is none, the request is written at once.
@@ -76,9 +76,13 @@ func (p *post) knock(ctx context.Context, conn *conn) (rest []byte, err error) {
 		return p.head[2:], err
 	}
 
-	if err := conn.awaitSilence(min(trialSilence, time.Until(limit))); err != nil {
-		return nil, err
+	if !k.wasSilent.Load() {
+		if err := conn.awaitSilence(min(trialSilence, time.Until(limit))); err != nil {
+			return nil, err
+		}
+		k.wasSilent.Store(true)
 	}
+
 	k.readsOn.Store(true)
 	return p.head[2:], nil
 }

@@ -66,6 +66,7 @@ type knocker struct {
 	line    line
 
 	readsOn    atomic.Bool // the server has read the second byte of a knock, and has answered every request since
+	wasSilent  atomic.Bool // it has once left a knock unanswered; asking after each cut-off request would slow the next
 	isRefused  atomic.Bool
 	portCloses atomic.Bool // a trial has ended before its knock, and no probe has passed since
 }

@@ -316,6 +316,7 @@ func TestAServerThatReadsTheSecondByteGetsTimeToAnswerTheKnock(t *testing.T) {
 	server := newHTTPServer(t, func(http.ResponseWriter, *http.Request) { completed <- time.Now() })
 	client := newTestClient(t, server.URL)
 	client.knocker.readsOn.Store(false)
+	client.knocker.wasSilent.Store(false)
 
 	began := time.Now()
 	checkOutcome(t, client.Post(t.Context(), &Request{}), Done)
