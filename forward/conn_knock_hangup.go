@@ -108,6 +108,9 @@ func (k *knocker) learn(request *knocks, result *Result) {
 	if result.Status == 0 || isRefused { // another program may have the port next
 		k.readsOn.Store(false)
 	}
+	if isRefused {
+		k.wasSilent.Store(false)
+	}
 }
 
 // recheckPortCloses returns an error if a port that has ended every connection ends this new one too.
