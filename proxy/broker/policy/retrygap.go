@@ -60,7 +60,10 @@ func (r *Reading) obstacleTo(wanted config.Binding, source queueRules, deadLette
 	target, _ := source.deadLetterTarget()
 	reachable := r.exchangesBehind(wanted.Exchange, target.Exchange)
 	feedsSource := func(b binding) bool { return slices.Contains(reachable, b.Source) }
-	hasWantedKey := func(b binding) bool { return b.Source != defaultExchange && b.Key == wanted.Key }
+	hasWantedKey := func(b binding) bool {
+		ignoresKeys := r.exchanges[b.Source].Type == typeFanout // clients bind it by the queue's name, for lack of a key
+		return b.Source != defaultExchange && b.Key == wanted.Key && !ignoresKeys
+	}
 	returns := func(key string) bool { return r.routeOf(source, key).returns }
 	whenBound := r.withBinding(wanted, deadLetterQueue).routeOf(source, source.Name)
 

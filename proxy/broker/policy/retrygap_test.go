@@ -27,6 +27,7 @@ func TestTheBindingThatClosesAGapDoesNoHarm(t *testing.T) {
 	}{
 		"bound by another key":       {gap, byKey, ""},
 		"only the default exchange":  {gap, byDefault, ""},
+		"by its name, to a fanout":   {gap, byDefault + `,{"source":"all","routing_key":"orders"}`, ""},
 		"a limit only on the source": {under("^orders$", `{"max-length":50}`), byKey, ""},
 
 		"a shared limit":      {under("^orders", `{"max-length":50}`), byDefault, "has a length limit"},

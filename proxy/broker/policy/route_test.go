@@ -27,7 +27,8 @@ type topology struct {
 
 func (to topology) serve(a *api) {
 	a.answer(policiesPath, says("["+to.policies+"]"))
-	a.answer(exchangesPath, says(`[{"name":"work","type":"direct"},{"name":"next","type":"direct"},{"name":"dlx","type":"`+to.dlx+`"}]`))
+	a.answer(exchangesPath, says(`[{"name":"work","type":"direct"},{"name":"next","type":"direct"},{"name":"all","type":"fanout"},`+
+		`{"name":"dlx","type":"`+to.dlx+`"}]`))
 	a.answer(ordersPath+"/bindings", says(`[{"source":"work","routing_key":"created"}]`))
 	for _, queues := range []map[string]string{{"orders": toDLX, "failed": ""}, to.queues} {
 		for name, arguments := range queues {
