@@ -106,8 +106,8 @@ func (v *Values) HasSimilar(value string) bool {
 }
 
 var (
-	wholeNumber = regexp.MustCompile(`^\+?0*(\d+)(?:[.,]0+)?$`)
-	decimal     = regexp.MustCompile(`^\+?0*(\d+)[.,](\d*[1-9])0*$`)
+	wholeNumber = regexp.MustCompile(`^(?:\+|(-))?0*(\d+)(?:[.,]0+)?$`)
+	decimal     = regexp.MustCompile(`^(?:\+|(-))?0*(\d+)[.,](\d*[1-9])0*$`)
 	uuid        = regexp.MustCompile(`^\{?[0-9a-f]{8}(?:-?[0-9a-f]{4}){3}-?[0-9a-f]{12}\}?$`)
 	uuidMarks   = strings.NewReplacer("-", "", "{", "", "}", "")
 )
@@ -118,8 +118,8 @@ func plainForm(value string) string {
 	if uuid.MatchString(plain) {
 		plain = uuidMarks.Replace(plain)
 	}
-	plain = decimal.ReplaceAllString(plain, "$1.$2")
-	return wholeNumber.ReplaceAllString(plain, "$1")
+	plain = decimal.ReplaceAllString(plain, "$1$2.$3")
+	return wholeNumber.ReplaceAllString(plain, "$1$2")
 }
 
 // CanBeListed reports whether a value survives the way into a query and back through a list. For any other value, its

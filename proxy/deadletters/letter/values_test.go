@@ -13,12 +13,13 @@ import (
 )
 
 func TestValuesAreComparedWhole(t *testing.T) {
-	list, err := ReadValues(strings.NewReader("K-1\n'k-2'\n7\n0a0a0a0a-0a0a-0a0a-0a0a-0a0a0a0a0a0a\n19.9\nK-1\n"), "", Place{})
+	list, err := ReadValues(strings.NewReader("K-1\n'k-2'\n7\n0a0a0a0a-0a0a-0a0a-0a0a-0a0a0a0a0a0a\n19.9\n-20\n-0.5\nK-1\n"), "", Place{})
 	must.Succeed(t, err)
-	must.Equal(t, "different values", 5, len(list.All()))
+	must.Equal(t, "different values", 7, len(list.All()))
 
 	for value, want := range map[string][2]bool{
 		"K-1": {true, true}, "K-10": {}, "K-": {}, "70": {}, "": {}, "19.90": {false, true}, "19.09": {},
+		"-20.00": {false, true}, "-0.50": {false, true}, "20": {}, "-19.9": {},
 		"K-2": {false, true}, "007": {false, true}, "7.0": {false, true}, "0A0A0A0A0A0A0A0A0A0A0A0A0A0A0A0A": {false, true},
 	} {
 		must.Equal(t, value+" is listed, and similar", want, [2]bool{list.Has(value), list.HasSimilar(value)})
