@@ -143,7 +143,8 @@ const overtakenUnknownRefusal = "an outcome was unknown, and a different body ha
 const unknownOutcomeRefusal = "an outcome was unknown, so the service may have processed the original body. " +
 	"Check in the service, then mark it as done or retry it unchanged"
 
-const publishCorrected = ". If its work is missing and its body is wrong, discard it, and publish the corrected message with a new ID"
+const publishCorrected = ". If its request has ended, its work is missing and its body is wrong, " +
+	"discard it, and publish the corrected message with a new ID"
 
 const keepID = ". To keep the ID instead, run this before you publish: %s"
 
@@ -195,11 +196,14 @@ func (q *Queue) checkEditable(dead republish.DeadLetter, stored recordLookup) er
 	}
 }
 
-// refuseUnknownOutcome also says how to replace a message that fails with every retry, unless a replica is still processing
-// its ID and may yet do the work.
+// refuseUnknownOutcome also says how to replace a message that fails with every retry, unless a replica may still be
+// processing its ID, and may yet do the work.
 func (q *Queue) refuseUnknownOutcome(dead republish.DeadLetter, stored recordLookup) error {
+	isUnreadable := stored.err != nil && !errors.Is(stored.err, errMemoryStore)
+	mayBeProcessed := isUnreadable || stored.hasState(dedup.StateWaiting) || stored.hasState(dedup.StateProcessing)
+
 	switch {
-	case stored.hasState(dedup.StateWaiting), stored.hasState(dedup.StateProcessing):
+	case mayBeProcessed:
 		return refusef(unknownOutcomeRefusal)
 	case stored.hasState(dedup.StateDead):
 		return remedy.Refusef(unknownOutcomeRefusal+publishCorrected+keepID, remedy.Command("forget", []string{q.Name(), dead.ID}))

@@ -165,3 +165,18 @@ func TestTheRefusalOfAnEditLeadsToACorrection(t *testing.T) {
 		})
 	}
 }
+
+// A replica may be processing a resend, whose work a new ID would repeat.
+func TestTheRefusalOfAnEditAdvisesNoNewIDWhileTheStoreIsDown(t *testing.T) {
+	world.Run(t, world.Options{Environ: []string{world.SharedStore}}, func(t *testing.T, w *world.World) {
+		w.Handle(func(world.Request) world.Reply { return world.Reply{Status: http.StatusInternalServerError} })
+		w.Start("first")
+		w.Publish("order")
+		time.Sleep(2 * time.Minute)
+		w.SetStoreDown(true)
+
+		refusal := w.Command("dead-letters", "edit", world.Queue, "--id", "order", "--keep-body").Stderr
+		must.Contain(t, refusal, "an outcome was unknown")
+		must.Omit(t, refusal, "new ID")
+	})
+}
