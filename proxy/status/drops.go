@@ -106,7 +106,8 @@ func adviseResending(found *drops.Finding) remedy.Text {
 	return remedy.Sprintf("have the publishers resend all messages since %s, with the same IDs and bodies. ", since) +
 		"That is before the stop, because messages that were already waiting can be lost too. Go back further for an earlier stop. " +
 		"rabbitonce skips a message that its store records as done. " +
-		"If the records do not reach back that far, as after a loss or beyond DEDUP_RETENTION, resend only what the service lacks." +
+		"If the records do not reach back that far, as after a loss or beyond DEDUP_RETENTION, resend only what the service lacks. " +
+		"Do the same in observe mode, for messages without an ID, or if another consumer shares the queue." +
 		prevention
 }
 

@@ -50,6 +50,7 @@ func (s Setup) table(result forward.Result) []row {
 	isUnlisted := result.IsUnlisted2xx()
 	hasByteOrderMark := bytes.HasPrefix(result.Excerpt, []byte("\ufeff"))
 	failedItself := result.Status >= 500 && !status(502, 504) || is(forward.ErrServerError)
+	isJudgedByText := is(forward.ErrNoDoneText) || is(forward.ErrFailText)
 	connectionBroke := status(0) && result.Err != nil && !is(forward.ErrTimeout)
 	mayBeTraefik := string(result.Excerpt) == "404 page not found\n"
 	isDenied := status(401, 403)
@@ -62,7 +63,7 @@ func (s Setup) table(result forward.Result) []row {
 		{is(jq.ErrTooSlow), "no request is sent, because " + jq.ErrTooSlow.Error()},
 
 		// Errors that can follow saved work.
-		{isDry && failedItself && result.Outcome == forward.Unknown, readLog},
+		{isDry && failedItself && result.Outcome == forward.Unknown && !isJudgedByText, readLog},
 		{is(forward.ErrLateError), lateError + ". " + s.forDatabaseOutage()},
 		{is(forward.ErrStock500), stock500},
 		{is(forward.ErrServerError), forward.ErrServerError.Error() + ". " + s.forServerError(result.Status)},
