@@ -66,7 +66,7 @@ func killReplica(b *fixture.Backlog, replicas int) {
 // killService: a process dies between its commits and its answers.
 func killService(b *fixture.Backlog, replicas int) {
 	s := newShop(b)
-	b.Defaults["FORWARD_URL"] = "http://" + s.addr + "/orders"
+	b.Defaults = fixture.Env{"FORWARD_URL": "http://" + s.addr + "/orders"}
 	killed := s.start(fixture.Env{"HOLD": "1"})
 
 	var running []*fixture.Replica
