@@ -14,10 +14,10 @@ import (
 	"rabbitonce/proxy/test/kit/world"
 )
 
-// eachDeployment runs a test with default settings, on one replica and on two that have had successes.
-func eachDeployment(t *testing.T, test func(*testing.T, *world.World, []*world.Replica)) {
+// eachDeployment runs a test on one replica, and on two that have had successes.
+func eachDeployment(t *testing.T, options world.Options, test func(*testing.T, *world.World, []*world.Replica)) {
 	for _, size := range []int{1, 2} {
-		world.RunCase(t, fmt.Sprint(size, " replicas"), world.Options{}, func(t *testing.T, w *world.World) {
+		world.RunCase(t, fmt.Sprint(size, " replicas"), options, func(t *testing.T, w *world.World) {
 			var replicas []*world.Replica
 			for _, name := range world.IDs("replica", size) {
 				replicas = append(replicas, w.Start(name))
@@ -59,7 +59,7 @@ func awaitLongPause(w *world.World, replicas []*world.Replica) {
 }
 
 func TestAfterAPartialOutageTheLastRetriesAreDoneAtOnce(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, w *world.World, replicas []*world.Replica) {
+	eachDeployment(t, world.Options{}.With(world.RetryUnknown), func(t *testing.T, w *world.World, replicas []*world.Replica) {
 		retries, tasks, inDoubt := world.IDs("retry", 500), world.IDs("task", 20), world.IDs("doubt", 2)
 		w.Handle(func(r world.Request) world.Reply {
 			if strings.HasPrefix(r.ID, "retry") {
@@ -108,7 +108,7 @@ func TestAfterAPartialOutageTheLastRetriesAreDoneAtOnce(t *testing.T) {
 }
 
 func TestAfterATotalOutageTheBrakesPauseEndsOnAllReplicas(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, w *world.World, replicas []*world.Replica) {
+	eachDeployment(t, world.Options{}, func(t *testing.T, w *world.World, replicas []*world.Replica) {
 		ids := world.IDs("retry", 500)
 		w.Handle(world.Always(failed))
 		w.Publish(ids...)
@@ -130,7 +130,7 @@ func TestAfterATotalOutageTheBrakesPauseEndsOnAllReplicas(t *testing.T) {
 }
 
 func TestAfterAnOutageWithDeferralsTheRetriesAreDoneAtOnce(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, w *world.World, _ []*world.Replica) {
+	eachDeployment(t, world.Options{}, func(t *testing.T, w *world.World, _ []*world.Replica) {
 		ids := world.IDs("retry", 40)
 		w.Handle(world.Always(deferred))
 		w.Publish(ids...)
@@ -144,7 +144,7 @@ func TestAfterAnOutageWithDeferralsTheRetriesAreDoneAtOnce(t *testing.T) {
 }
 
 func TestBeforeARepairEachReplicaTriesOneMessageAndKeepsItsBrake(t *testing.T) {
-	eachDeployment(t, func(t *testing.T, w *world.World, replicas []*world.Replica) {
+	eachDeployment(t, world.Options{}, func(t *testing.T, w *world.World, replicas []*world.Replica) {
 		w.Handle(world.Always(failed))
 		w.Publish(world.IDs("retry", 100)...)
 		awaitLongPause(w, replicas)
