@@ -108,7 +108,7 @@ func TestAfterAPartialOutageTheLastRetriesAreDoneAtOnce(t *testing.T) {
 }
 
 func TestAfterATotalOutageTheBrakesPauseEndsOnAllReplicas(t *testing.T) {
-	eachDeployment(t, world.Options{}, func(t *testing.T, w *world.World, replicas []*world.Replica) {
+	eachDeployment(t, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World, replicas []*world.Replica) {
 		ids := world.IDs("retry", 500)
 		w.Handle(world.Always(failed))
 		w.Publish(ids...)
@@ -130,7 +130,7 @@ func TestAfterATotalOutageTheBrakesPauseEndsOnAllReplicas(t *testing.T) {
 }
 
 func TestAfterAnOutageWithDeferralsTheRetriesAreDoneAtOnce(t *testing.T) {
-	eachDeployment(t, world.Options{}, func(t *testing.T, w *world.World, _ []*world.Replica) {
+	eachDeployment(t, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World, _ []*world.Replica) {
 		ids := world.IDs("retry", 40)
 		w.Handle(world.Always(deferred))
 		w.Publish(ids...)
@@ -144,7 +144,7 @@ func TestAfterAnOutageWithDeferralsTheRetriesAreDoneAtOnce(t *testing.T) {
 }
 
 func TestBeforeARepairEachReplicaTriesOneMessageAndKeepsItsBrake(t *testing.T) {
-	eachDeployment(t, world.Options{}, func(t *testing.T, w *world.World, replicas []*world.Replica) {
+	eachDeployment(t, world.Options{}.With(world.Fails500), func(t *testing.T, w *world.World, replicas []*world.Replica) {
 		w.Handle(world.Always(failed))
 		w.Publish(world.IDs("retry", 100)...)
 		awaitLongPause(w, replicas)
