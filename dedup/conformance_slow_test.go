@@ -37,10 +37,5 @@ func clusterBench(t *testing.T) *bench {
 
 func sentinelBench(t *testing.T) *bench {
 	tr := sharedTrio.get(t)
-	b := benchOn(t, tr.config(), tr.primary.client())
-
-	// The client closes connections to Sentinels while it looks for the primary. A claim that meets that is checked by a
-	// second call, whose time differs from the record's.
-	must(t, b.store.Ping(t.Context()))
-	return b
+	return benchOn(t, tr.config(), tr.primary.client())
 }

@@ -24,9 +24,28 @@ var (
 	otherPayload = id.FingerprintOf([]byte("another payload"))
 )
 
+// claimInOneCall returns a granted claim that the store has not repeated. It repeats one after any closed connection, such as
+// those to the Sentinels at its start, and the time of that second call differs from the record's.
+func (b *bench) claimInOneCall() Claim {
+	b.Helper()
+	restorer := b.store.restorer
+	if restorer == nil {
+		return b.claim(Claimed)
+	}
+
+	for {
+		known := restorer.disconnects.Load()
+		c := b.claim(Claimed)
+		if restorer.disconnects.Load() == known {
+			return c
+		}
+		b.settled(b.store.Release(b.Context(), c.Lease))(Applied)
+	}
+}
+
 func TestAFreshIDIsClaimed(t *testing.T) {
 	eachStore(t, func(b *bench) {
-		c := b.claim(Claimed)
+		c := b.claimInOneCall()
 		want := Record{
 			State: StateProcessing, Attempts: 1, FirstClaimed: c.Now, Fingerprint: payload,
 			LeaseUntil: c.Now.Add(lease), Deadline: c.Now.Add(deadline),
