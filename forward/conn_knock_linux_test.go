@@ -284,6 +284,7 @@ func TestAServerThatRefusesTheKnockGetsWholeRequests(t *testing.T) {
 			connections, _ := server.seen()
 			wantEqual(t, "requests", int64(messages), handled.Load())
 			wantEqual(t, "connections, with a knock and a trial", messages+2, connections)
+			wantEqual(t, "trust in an earlier server's silence", false, client.knocker.wasSilent.Load())
 		})
 	}
 }

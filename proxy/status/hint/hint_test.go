@@ -18,6 +18,7 @@ func TestAHintLeavesOutWhatIsRuledOut(t *testing.T) {
 	probed := Setup{HasHealthPath: true}
 	dry := Setup{IsDryRequest: true}
 	unoffered := forward.Result{Outcome: forward.Unknown, Status: 202, Err: forward.ErrNotOffered}
+	failedByText := forward.Result{Outcome: forward.Unknown, Status: 500, Err: forward.ErrFailText}
 
 	redirect := func(location string) forward.Result { return forward.Result{Status: 307, Location: location} }
 	answer := func(status int, page string) forward.Result {
@@ -50,6 +51,7 @@ func TestAHintLeavesOutWhatIsRuledOut(t *testing.T) {
 		"a dry request's 401":    {dry, answer(401, ""), "requires credentials", "FORWARD_STATUS_"},
 		"a dry request's 429":    {dry, forward.Result{Outcome: forward.Defer, Status: 429}, "wait until", "FORWARD_CONCURRENCY"},
 		"a dry request's job":    {dry, unoffered, "set FORWARD_WORK_MAX", "the service fails"},
+		"a dry request's text":   {dry, failedByText, "FORWARD_FAIL_TEXT", readLog},
 	} {
 		t.Run(name, func(t *testing.T) {
 			hint := c.setup.For(c.result)

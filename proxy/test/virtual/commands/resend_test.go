@@ -42,6 +42,11 @@ func (p *publisher) resendAsAdvised(t *testing.T, r *world.Replica) {
 		t.Fatalf("no time is named in:\n%s", advice)
 	}
 
+	// The store skips a resend only if it has a record of the original.
+	for _, exception := range []string{"after a loss", "beyond DEDUP_RETENTION", "in observe mode", "without an ID", "another consumer"} {
+		must.Contain(t, advice, exception)
+	}
+
 	since, err := time.Parse(time.RFC3339, match[1])
 	must.Succeed(t, err)
 	p.world.Want("the time is after the first order, long ago", since.After(p.publishedAt[p.ids[0]]), true)
