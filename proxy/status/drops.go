@@ -57,10 +57,12 @@ func describeStop(found *drops.Finding) string {
 	return fmt.Sprintf("the queue was stopped from %s to %s, which %s", Clock(found.Began), Clock(found.Until), strings.Join(causes, " and "))
 }
 
+// earlierStops follows a redrive. The notice describes only the latest stop, and the exchange may be newer than the others.
+const earlierStops = " To include earlier stops, move --since back. What was dropped before the queue had the exchange must be resent."
+
 // adviseRecovering says how to get back the messages that the broker has dropped.
 func (s *Snapshot) adviseRecovering(found *drops.Finding) remedy.Text {
 	r := found.Retention
-	const earlierStops = " To include earlier stops, move --since back."
 
 	switch r.Kept {
 	case policy.No:
@@ -106,7 +108,8 @@ func adviseResending(found *drops.Finding) remedy.Text {
 	return remedy.Sprintf("have the publishers resend all messages since %s, with the same IDs and bodies. ", since) +
 		"That is before the stop, because messages that were already waiting can be lost too. Go back further for an earlier stop. " +
 		"rabbitonce skips a message that its store records as done. " +
-		"If the records do not reach back that far, as after a loss or beyond DEDUP_RETENTION, resend only what the service lacks. " +
+		"It has no records from before its first start, from before a loss, or beyond DEDUP_RETENTION: " +
+		"of such messages, resend only what the service lacks. " +
 		"Do the same in observe mode, for messages without an ID, or if another consumer shares the queue." +
 		prevention
 }

@@ -43,7 +43,7 @@ func (p *publisher) resendAsAdvised(t *testing.T, r *world.Replica) {
 	}
 
 	// The store skips a resend only if it has a record of the original.
-	for _, exception := range []string{"after a loss", "beyond DEDUP_RETENTION", "in observe mode", "without an ID", "another consumer"} {
+	for _, exception := range []string{"first start", "a loss", "DEDUP_RETENTION", "observe mode", "without an ID", "another consumer"} {
 		must.Contain(t, advice, exception)
 	}
 
