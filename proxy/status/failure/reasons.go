@@ -8,7 +8,7 @@ import (
 // a commit even the service's process, so an early look may miss work that is saved later.
 const LookInTheService = "Wait until neither the service nor its database can still be working on the request, " +
 	"which can outlast a timeout or a crash. Then look in the service for the message's work, " +
-	"including any outside its database, such as a charge at a payment provider."
+	"including any outside its database, such as a charge at a payment provider. If only a part is there, finish the rest by hand."
 
 // LookOutsideTheDatabase follows the advice to settle many unknown outcomes by one query. A handler that has charged a card
 // and then failed has left no row.
@@ -16,7 +16,8 @@ const LookOutsideTheDatabase = "The query cannot show work outside the database,
 	"so look there too. A retry would repeat such work: finish that message by hand, and add its value to the query's result."
 
 // CheckTheService is the same step, as a clause that "If so" can follow.
-const CheckTheService = "check whether the service processed the message, once neither it nor its database can still be working on it"
+const CheckTheService = "check whether the service processed the message, once neither it nor its database can still be working on it " +
+	"(partial work, such as a charge without an order, counts once you have finished it by hand)"
 
 // reasonTexts say what happened, and what helps, for each of republish.RedriveReasons.
 var reasonTexts = map[string]string{
