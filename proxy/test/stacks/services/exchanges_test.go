@@ -42,6 +42,7 @@ func TestServersAndTheirHandlersBooks(t *testing.T) {
 			t.Parallel()
 			h := newHost(t)
 			h.timeLimit = patientTimeout
+			h.keepAlive = patientTimeout // on a busy machine, the end of a short one crosses the next request
 			h.writePages()
 			k.start(h)
 

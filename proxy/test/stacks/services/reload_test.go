@@ -5,7 +5,6 @@ package services
 import (
 	"strconv"
 	"testing"
-	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
@@ -18,7 +17,8 @@ const reloads = 3
 func testReload(t *testing.T, k kind, h *host) {
 	timeout := timeLimit
 	if k.graceful {
-		timeout = time.Minute // requests wait for the whole reload, which is slow on a busy machine
+		timeout = patientTimeout
+		h = startPatientHost(t, k)
 	}
 
 	s := newServerTest(t, h, retryPolicy, env{"FORWARD_TIMEOUT": timeout.String()})
@@ -27,13 +27,22 @@ func testReload(t *testing.T, k kind, h *host) {
 }
 
 // testReloadClosing is the same with a connection to each request. Then a graceful reload cuts off nothing.
-func testReloadClosing(t *testing.T, k kind, h *host) {
+func testReloadClosing(t *testing.T, k kind, _ *host) {
 	if !k.graceful {
 		return
 	}
-	s := newServerTest(t, h, env{"FORWARD_HEADERS": "Connection: close"})
+	s := newServerTest(t, startPatientHost(t, k), env{"FORWARD_HEADERS": "Connection: close", "FORWARD_TIMEOUT": patientTimeout.String()})
 	s.reloadUnderLoad()
 	s.settled(nil)
+}
+
+// startPatientHost starts a server whose own time limit outlasts a reload. Requests wait for the whole reload, which is
+// slow on a busy machine.
+func startPatientHost(t *testing.T, k kind) *host {
+	h := newHost(t)
+	h.timeLimit = patientTimeout
+	k.start(h)
+	return h
 }
 
 func (s *serverTest) reloadUnderLoad() {

@@ -1,5 +1,5 @@
 # The service for Puma, which takes only the steps read, save, sleep, answer and die. What it obeys and writes: see doc.go.
-require 'digest'
+require 'digest/sha2' # 'digest' would load it at its first use, which threads can do twice
 require 'json'
 
 def note(event, env, body)
