@@ -231,6 +231,8 @@ func TestRepeatsAfterAPowerCutAreFlagged(t *testing.T) {
 func TestRestartsAloneRaiseNoDoubt(t *testing.T) {
 	t.Parallel()
 
+	const backlog = 20 // of HoldRequests
+
 	// Each case begins with a backlog, and returns the requests whose outcomes it leaves unknown.
 	for name, restart := range map[string]func(h *host, r *fixture.Replica, inFlight []string) []string{
 		"the replica stops first": func(h *host, r *fixture.Replica, _ []string) []string {
@@ -263,6 +265,7 @@ func TestRestartsAloneRaiseNoDoubt(t *testing.T) {
 		"Redis stops first, after the service": func(h *host, r *fixture.Replica, inFlight []string) []string {
 			h.Service.Stop()
 			h.Release()
+			h.WaitUnconsumed(backlog - len(inFlight)) // the claims of the others are released by then
 			h.stopOnceUnlisted(r)
 			h.Must(h.Service.Start())
 			h.Start()
