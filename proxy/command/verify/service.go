@@ -123,18 +123,22 @@ func (s *service) close() {
 // probe fails unless every process of the service accepts requests.
 func (s *service) probe(ctx context.Context) error {
 	if err := awaitReady(ctx, s.first); err != nil {
-		return notReadyError("the service", "--url", err)
+		return notReadyError("the service", "--url", s.first, err)
 	}
 	if err := awaitReady(ctx, s.second); err != nil {
-		return notReadyError("the second process", "--second-url", err)
+		return notReadyError("the second process", "--second-url", s.second, err)
 	}
 	return nil
 }
 
 // notReadyError explains the failed probe of the process whose URL is in flag.
-func notReadyError(process, flag string, err error) error {
+func notReadyError(process, flag string, client *forward.Client, err error) error {
 	if !proxyprobe.IsUnhealthy(err) {
 		return fmt.Errorf("%s is not ready: %w: start it, or correct %s", process, err, flag)
+	}
+
+	if answer := client.Quotes().Health; answer != "" {
+		err = fmt.Errorf("%w; response: %s", err, answer)
 	}
 
 	return fmt.Errorf("%s is unhealthy: %w: read its log, and check its database, %s and FORWARD_HEALTH_PATH. "+

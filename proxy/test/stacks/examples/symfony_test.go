@@ -58,8 +58,16 @@ func TestSymfonysErrorReachesTheOperator(t *testing.T) {
 	q := application.start(t, postgres, application.routes[0]).newQueue(t)
 
 	sidecar := q.Start(q.env)
-	sidecar.WaitProblem("MESSAGE_TOKEN")
-	must.Contain(t, sidecar.Page("/"), "is unhealthy", "Environment variable not found")
+	sidecar.WaitProblem("status 500")
+
+	// PHP's error can hold a secret, and the page has no login.
+	page := sidecar.Page("/")
+	must.Contain(t, page, "is unhealthy")
+	must.Omit(t, page, "Environment variable not found")
+
+	check := q.Launch(q.Binary, q.Settings(q.env), "check")
+	check.Exits(1)
+	must.Contain(t, check.Logs.Text(), "Environment variable not found", "MESSAGE_TOKEN")
 
 	database := "postgres://" + postgres.Environment("symfony")["PGUSER"] + "@" + postgres.Addr + "/symfony"
 	verify := q.Launch(q.Binary, q.Settings(q.env), "verify", "--url", q.env["FORWARD_URL"],
