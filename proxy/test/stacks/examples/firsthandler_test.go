@@ -29,7 +29,7 @@ func TestTheManualsFirstHandler(t *testing.T) {
 	php := startPHP(t, "nginx", "", charge+firstHandlerBlock(t, "php"))
 
 	wantOnlyPOST(t, php)
-	for body, want := range map[string]int{`{"amount":1}`: 204, `{"amount":0}`: 502, `{}`: 422} {
+	for body, want := range map[string]int{`{"amount":1}`: 204, `{"amount":0}`: 500, `{}`: 422} {
 		must.Equal(t, "status for "+body, want, php.ask(t, http.MethodPost, "/orders", nil, body).status)
 	}
 }
