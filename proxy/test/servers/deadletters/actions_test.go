@@ -111,10 +111,7 @@ func TestAnotherReaderIsNamedAndLosesNothing(t *testing.T) {
 		slow := d.Launch(fixture.Shared.Binary, d.Settings(), "redrive", d.Queue, "--id", "a,b", "--rate", "0.004")
 
 		// A redrive by ID first surveys the queue, and lets go of it again. Only its second pass puts anything back.
-		d.Until("it has put the first one back", func() (bool, error) {
-			ready, _, err := d.Client.Depth(d.Queue)
-			return ready == 1, err
-		})
+		d.WaitDepth(d.Queue, 1)
 		d.Until("it has read all", func() (bool, error) {
 			ready, _, err := d.Client.Depth(d.Dead)
 			return ready == 0, err
