@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -119,6 +120,7 @@ func useInstalled(t *testing.T, root, queue string) {
 		exec env -i $(grep -h '^[A-Z]' $files) /usr/sbin/chroot --userspec=61000:61000 . /usr/bin/rabbitonce`
 	sidecar := exec.CommandContext(ctx, "bash", "-c", asUnit)
 	sidecar.Dir = root
+	sidecar.Cancel = func() error { return sidecar.Process.Signal(syscall.SIGTERM) } // the next forget would await a killed one
 	must.Succeed(t, sidecar.Start())
 	defer func() { cancel(); _ = sidecar.Wait() }()
 	must.Succeed(t, service.Journal.WaitBegun(ctx, "2", 1)) // in order, so both copies of the first are settled
