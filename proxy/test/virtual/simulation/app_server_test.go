@@ -42,6 +42,9 @@ func (a appAnswer) writeTo(conn net.Conn) error {
 	if a.action != "" {
 		header = "Delivery-Action: " + a.action + "\r\n"
 	}
+	if a.status == http.StatusFound { // only an ended session is redirected
+		header += "Location: /login\r\n"
+	}
 
 	_, err := fmt.Fprintf(conn, "HTTP/1.1 %d %s\r\n%sContent-Length: %d\r\n\r\n%s",
 		a.status, http.StatusText(a.status), header, len(a.body), a.body)
