@@ -32,7 +32,7 @@ func TestOnlyThePodBeginsADrain(t *testing.T) {
 		"kustomize": (*namespaceTest).installWithKustomize,
 		"policy": func(s *namespaceTest) {
 			s.installPolicy()
-			s.apply(s.labelledDeployment())
+			s.apply(s.labelledDeployment(`{app: orders, rabbitonce/inject: "true"}`))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -75,7 +75,7 @@ spec:
 }
 
 // labelledDeployment returns an ordinary Deployment of the service, which asks for the sidecar only by its labels.
-func (s *namespaceTest) labelledDeployment() string {
+func (s *namespaceTest) labelledDeployment(podLabels string) string {
 	s.Helper()
 	return fmt.Sprintf(`
 apiVersion: apps/v1
@@ -84,7 +84,7 @@ metadata: {name: orders, labels: {rabbitonce/inject: "true"}}
 spec:
   selector: {matchLabels: {app: orders}}
   template:
-    metadata: {labels: {app: orders, rabbitonce/inject: "true"}}
+    metadata: {labels: %s}
     spec:
       containers:
         - name: service
@@ -92,10 +92,10 @@ spec:
           args: [serve]
           env: [{name: COLLECTOR, value: "http://%s"}]
           %s
-`, s.collectorAddress(), confined)
+`, podLabels, s.collectorAddress(), confined)
 }
 
-// installWithKustomize adds the sidecar with both components.
+// installWithKustomize adds the sidecar with both components. The pods lack the label, which would call on the policy too.
 func (s *namespaceTest) installWithKustomize() {
 	s.Helper()
 	kustomization := fmt.Sprintf(`
@@ -108,7 +108,7 @@ images: [{name: rabbitonce, newName: localhost/rabbitonce, newTag: dev}]
 
 	dir := s.TempDir()
 	s.Must(os.CopyFS(dir, os.DirFS(testkit.RepositoryPath("charts/kustomize"))))
-	s.Must(os.WriteFile(filepath.Join(dir, "deployment.yaml"), []byte(s.labelledDeployment()), 0o600))
+	s.Must(os.WriteFile(filepath.Join(dir, "deployment.yaml"), []byte(s.labelledDeployment("{app: orders}")), 0o600))
 	s.Must(os.WriteFile(filepath.Join(dir, "kustomization.yaml"), []byte(kustomization), 0o600))
 	s.apply(s.kubectl("kustomize", dir))
 }
