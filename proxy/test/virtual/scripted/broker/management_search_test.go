@@ -204,7 +204,9 @@ func TestARefusedLoginIsTriedAgainOnlyWithNewCredentials(t *testing.T) {
 		time.Sleep(time.Hour)
 		must.Equal(t, "logins", int64(1), port.logins.Load())
 
-		must.Succeed(t, os.WriteFile(file, []byte("rotated"), 0o600))
+		// In one step, so that the replica cannot read an empty file as a third password.
+		must.Succeed(t, os.WriteFile(file+".new", []byte("rotated"), 0o600))
+		must.Succeed(t, os.Rename(file+".new", file))
 		time.Sleep(time.Hour)
 		must.Equal(t, "logins after a rotation", int64(2), port.logins.Load())
 	})
