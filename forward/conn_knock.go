@@ -12,7 +12,8 @@ import (
 //
 // A server that takes its first read for the whole request would answer the knock, maybe with a success. So until a server
 // has shown that it reads on, the knock has a second byte, which must be read too. A runtime such as Node reads that byte
-// even if its program does not, so the server must once also stay silent for trialSilence.
+// even if its program does not, so the server must once also stay silent for trialSilence. conn_knock_alone.go finds
+// one that answers even later.
 //
 // The kernel's report only chooses the moment of that write. If it is wrong, the request is as safe as without a knock.
 // If there is none, the request is written at once.
@@ -28,7 +29,7 @@ const (
 // wantsKnock reports whether the request must begin with a knock on this connection.
 func (p *post) wantsKnock(conn *conn) bool {
 	switch {
-	case !conn.local || p.knocks.opening == sendWhole:
+	case !conn.local || p.knocks.opening == sendWhole || p.client.knocker.statusAlone.Load() != 0:
 		return false
 	case conn.used:
 		return conn.reported && conn.lastTook >= worthKnock
@@ -65,6 +66,7 @@ func (p *post) knock(ctx context.Context, conn *conn) (rest []byte, err error) {
 	if isNew {
 		p.knocks.reached = knocked
 	}
+	p.knocks.wasSent = true
 	wasRead, err := k.sendByte(conn, p.head[:1], limit, readPatience)
 	needsProof := isNew && (p.knocks.opening == knockOnTrial || !k.readsOn.Load())
 	if err != nil || !wasRead || !needsProof {

@@ -3,6 +3,7 @@ package forward
 import (
 	"context"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -49,6 +50,7 @@ const (
 type knocks struct {
 	opening opening
 	reached knockStage // on the latest connection
+	wasSent bool       // on that connection, be it new or reused
 	hungUp  bool       // the server has ended that connection, or has spoken, before the rest is written
 }
 
@@ -69,6 +71,10 @@ type knocker struct {
 	wasSilent  atomic.Bool // it has once left a knock unanswered; asking after each cut-off request would slow the next
 	isRefused  atomic.Bool
 	portCloses atomic.Bool // a trial has ended before its knock, and no probe has passed since
+
+	sendsDate   atomic.Bool // an answer had a Date header
+	testAlone   sync.Once
+	statusAlone atomic.Int64 // that a request and a knock alone have both got; otherwise 0
 }
 
 // sendPastHangUps makes the request. It takes another connection after a hang-up that came before the rest is written.

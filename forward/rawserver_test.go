@@ -131,6 +131,7 @@ func newTestClient(t *testing.T, url string, change ...func(*Config)) *Client {
 	c.pool.maxLocalAge = maxConnectionAge // tests count connections, and a busy machine stretches a second
 	c.knocker.readsOn.Store(true)         // as after a knock of two bytes
 	c.knocker.wasSilent.Store(true)
+	c.knocker.sendsDate.Store(true)
 	return c
 }
 
