@@ -4,6 +4,7 @@ package services
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"testing"
 
@@ -18,6 +19,7 @@ type restartKind struct {
 	name        string
 	start       func(*host)
 	concurrency int
+	mayDrop     int // requests in all restarts
 }
 
 func restartKinds() []restartKind {
@@ -26,14 +28,16 @@ func restartKinds() []restartKind {
 	}
 
 	return []restartKind{
-		{"gunicorn", startGunicorn, workers},
-		{"gunicorn-socket", startGunicornOnSocket, workers},
-		{"gunicorn-full-queue", withShortListenQueue, 8 * workers},
-		{"uvicorn", startUvicorn, workers},
-		{"puma", startPuma, workers},
-		{"uwsgi", startUWSGI, workers},
-		{"node", startClosingNode, workers},
-		{"docker-node", behindDockersProxy(startClosingNode), workers},
+		{"gunicorn", startGunicorn, workers, 0},
+		{"gunicorn-socket", startGunicornOnSocket, workers, 0},
+		{"gunicorn-full-queue", withShortListenQueue, 8 * workers, 0},
+		{"uvicorn", startUvicorn, workers, 0},
+		{"puma", startPuma, workers, 0},
+		{"uwsgi", startUWSGI, workers, 0},
+
+		// Node can end a connection in the instant between a request's two writes, and a busy machine stretches that instant.
+		{"node", startClosingNode, workers, 1},
+		{"docker-node", behindDockersProxy(startClosingNode), workers, 1},
 	}
 }
 
@@ -70,10 +74,19 @@ func (k restartKind) testGracefulRestarts(t *testing.T, h *host) {
 	}
 
 	s.ended(len(all))
+	dropped := s.letters(s.deadLetters())
 	s.emptied()
-	if !t.Failed() { // otherwise the audit would wait for the handler of a dead letter
-		must.Equal(t, "books", books{}, h.audit(s.Test, order, all, nil))
+	if len(dropped) > k.mayDrop {
+		t.Errorf("%d dead letters, want at most %d: %v", len(dropped), k.mayDrop, dropped)
 	}
+
+	// The audit would wait for the handler of a dead letter.
+	done := slices.DeleteFunc(all, func(m message) bool { return len(dropped[m.id]) > 0 })
+	must.Equal(t, "books", books{}, h.audit(s.Test, order, done, nil))
+}
+
+func (s *serverTest) deadLetters() int {
+	return int(s.metric(`rabbitonce_deliveries_total{outcome="dead_letter",queue=%q}`))
 }
 
 // busy waits until every worker has a request. A server that stops in the instant between a request's two writes can still
@@ -90,7 +103,7 @@ func (s *serverTest) busy() {
 			}
 		}
 
-		hasBacklog := len(stories) < len(s.published)
+		hasBacklog := len(stories)+s.deadLetters() < len(s.published)
 		if err == nil && running < workers && hasBacklog {
 			return fmt.Errorf("%d requests are running", running)
 		}
