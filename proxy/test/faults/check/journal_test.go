@@ -13,6 +13,7 @@ import (
 // A forged journal has a line for each thing that was recorded, times in seconds:
 //
 //	process NAME FROM TO|- [killed]
+//	sigterm NAME AT
 //	stop NAME FROM TO|-
 //	fault KIND PART PROCESS|all FROM TO|- INFLIGHT
 //	lag PART PROCESS|all FROM TO
@@ -70,6 +71,9 @@ func (j *journal) add(kind string, words []string) {
 	case "process":
 		p := Process{Name: words[0], Life: span(words[1:]), Killed: has("killed")}
 		j.Processes = append(j.Processes, p)
+	case "sigterm":
+		i := slices.IndexFunc(j.Processes, func(p Process) bool { return p.Name == words[0] })
+		j.Processes[i].Signalled = seconds(words[1])
 	case "stop":
 		i := slices.IndexFunc(j.Processes, func(p Process) bool { return p.Name == words[0] })
 		j.Processes[i].Stops = append(j.Processes[i].Stops, span(words[1:]))

@@ -96,7 +96,8 @@ func (c *checker) couldNotRecord(s *story, process string, sent, ended time.Time
 
 	writeArrives := ended.Add(storeSlack)
 	wentSilent := at.Sub(ended) > s.queue.Lease-time.Second && c.trouble.storeAway(process, 0, sent, writeArrives)
-	return (!killed || wentSilent) && c.trouble.storeAway(process, 0, at.Add(-lastWords), at)
+	ackedAtShutdown := c.trouble.gotSIGTERM(process) && c.trouble.storeAway(process, 0, ended, writeArrives)
+	return (!killed || wentSilent || ackedAtShutdown) && c.trouble.storeAway(process, 0, at.Add(-lastWords), at)
 }
 
 // couldNotRecordLookup is couldNotRecord for a process that claimed the message after the request, and may have learnt by a lookup

@@ -130,6 +130,16 @@ send 40 e 1 40 41 200 worked
 			{"there was no ack yet", "", "0 46.9 killed", "0 44.9 killed", []Rule{Unrecorded}},
 		}},
 		{
+			"the store was away, and the process was killed during its shutdown",
+			swap(t, unrecorded, "60 killed", "44.9 killed") + "fault outage store e 40.5 44 0\nsigterm e 40.2",
+			[]Remark{UnrecordedStore},
+			[]forgery{
+				{"there was no shutdown", "", "\nsigterm e 40.2", "", []Rule{Unrecorded}},
+				{"the success had arrived", "", "40.5 44 0", "41.06 44 0", []Rule{Unrecorded}},
+				{"the store was back in time", "", "40.5 44 0", "40.5 41.8 0", []Rule{Unrecorded}},
+			},
+		},
+		{
 			"the store fell silent while the success was on its way",
 			swap(t, unrecorded, "60 killed", "46.9 killed") + "fault outage store e 41.05 44 0",
 			[]Remark{UnrecordedStore},

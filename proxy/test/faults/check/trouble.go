@@ -81,6 +81,12 @@ func (t *trouble) stopped(process string, lease time.Duration, from, to time.Tim
 	return slices.ContainsFunc(t.stops(process), func(stop Span) bool { return stop.length() >= lease && stop.overlaps(from, to) })
 }
 
+// gotSIGTERM reports whether a process began to shut down, even if it was then killed.
+func (t *trouble) gotSIGTERM(process string) bool {
+	i, ok := t.byName[process]
+	return ok && !t.processes[i].Signalled.IsZero()
+}
+
 // endOf is when a process ended; zero: it lives.
 func (t *trouble) endOf(process string) (at time.Time, killed bool) {
 	if i, ok := t.byName[process]; ok {

@@ -236,7 +236,7 @@ func (w *simulation) act(f *simFault, r *replica) {
 		time.Sleep(f.span)
 		w.start(f.slot, r)
 	case faultTerminate:
-		r.process.Terminate()
+		w.terminate(r)
 		r.process.Wait()
 		time.Sleep(f.span)
 		w.start(f.slot, r)

@@ -213,6 +213,17 @@ func (w *simulation) kill(r *replica) {
 	r.process.Kill()
 }
 
+// terminate sends a replica SIGTERM, and notes that.
+func (w *simulation) terminate(r *replica) {
+	w.mu.Lock()
+	if !r.dead {
+		w.history.Processes[r.number].Signalled = time.Now()
+	}
+	w.mu.Unlock()
+
+	r.process.Terminate()
+}
+
 // bury notes that a replica's process has ended.
 func (w *simulation) bury(r *replica, killed bool) {
 	w.mu.Lock()
