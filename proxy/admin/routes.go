@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/go-chi/chi/v5"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"rabbitonce/proxy/process"
 )
@@ -32,7 +31,7 @@ func healthRoutes(p *process.Process) http.Handler {
 		router.Get(path, handler)
 		router.Head(path, handler)
 	}
-	router.Method(http.MethodGet, "/metrics", promhttp.HandlerFor(p.Registry, promhttp.HandlerOpts{}))
+	router.Method(http.MethodGet, "/metrics", metricsHandler(p))
 
 	if p.Cfg.HealthDrain {
 		router.With(refuseBrowsers, refuseBody).Get("/drain", health.drain)
