@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"sync"
 	"testing"
 	"time"
 
@@ -17,10 +18,13 @@ import (
 func TestAFloodOfIdleConnectionsLosesItsOldest(t *testing.T) {
 	const surplus = 20
 
-	for name, sent := range map[string]string{
-		"silent":          "",
-		"half a request":  "GET / HTTP/1.1\r\n",
-		"after an answer": "GET / HTTP/1.1\r\nHost: a\r\n\r\n",
+	for name, tt := range map[string]struct {
+		sent  string
+		state http.ConnState // in which the connection stays
+	}{
+		"silent":          {"", http.StateNew},
+		"half a request":  {"GET / HTTP/1.1\r\n", http.StateNew},
+		"after an answer": {"GET / HTTP/1.1\r\nHost: a\r\n\r\n", http.StateIdle},
 	} {
 		t.Run(name, func(t *testing.T) {
 			hookWaits, release := make(chan struct{}), make(chan struct{})
@@ -31,6 +35,7 @@ func TestAFloodOfIdleConnectionsLosesItsOldest(t *testing.T) {
 				}
 			}), maxIdle, slog.New(slog.DiscardHandler))
 			server.ReadHeaderTimeout, server.ReadTimeout, server.IdleTimeout = 0, 0, 0 // only the limit closes connections
+			awaitState := watchStates(t, server)
 
 			listener, err := net.Listen("tcp", "127.0.0.1:0")
 			must.Succeed(t, err)
@@ -41,14 +46,15 @@ func TestAFloodOfIdleConnectionsLosesItsOldest(t *testing.T) {
 
 			var flood []net.Conn
 			for range maxIdle + surplus {
-				flood = append(flood, send(t, listener, sent))
-				if name == "after an answer" {
-					wantOK(t, flood[len(flood)-1])
+				conn := send(t, listener, tt.sent)
+				if tt.state == http.StateIdle {
+					wantOK(t, conn)
 				}
+				awaitState(conn, tt.state) // or the server may note later connections first
+				flood = append(flood, conn)
 			}
 
-			// The server may note two neighbours in either order.
-			for _, conn := range flood[:surplus/2] {
+			for _, conn := range flood[:surplus] {
 				_, err := io.ReadAll(conn)
 				must.Equal(t, "an old connection stays open", false, os.IsTimeout(err))
 			}
@@ -57,6 +63,33 @@ func TestAFloodOfIdleConnectionsLosesItsOldest(t *testing.T) {
 			close(release)
 			wantOK(t, hook)
 		})
+	}
+}
+
+// watchStates returns a function that waits until the server has noted a state of a client's connection.
+func watchStates(t *testing.T, server *http.Server) (awaitState func(client net.Conn, state http.ConnState)) {
+	t.Helper()
+	var states sync.Map // by the client's address
+
+	noteState := server.ConnState
+	server.ConnState = func(conn net.Conn, state http.ConnState) {
+		noteState(conn, state)
+		states.Store(conn.RemoteAddr().String(), state)
+	}
+
+	return func(client net.Conn, state http.ConnState) {
+		t.Helper()
+		deadline := time.Now().Add(time.Minute)
+		for {
+			noted, _ := states.Load(client.LocalAddr().String())
+			if noted == state {
+				return
+			}
+			if time.Now().After(deadline) {
+				t.Fatalf("the connection's state is %v, want %v", noted, state)
+			}
+			time.Sleep(time.Millisecond)
+		}
 	}
 }
 
