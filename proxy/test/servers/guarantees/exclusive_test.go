@@ -63,11 +63,13 @@ func stopBetweenClaimAndPOST(t *testing.T, policy fixture.Env) (*fixture.Deploym
 	d.Defaults = policy
 	l := d.NewProxies()
 	barrier := l.Store.Barrier(testkit.ToClient, d.OnRecord("claim", "a"))
+	viaRelay, sendHeartbeats := d.RelayedWithHeartbeats()
 
-	stopped := d.Start(l.Env, takeover, single)
+	stopped := d.Start(l.Env, viaRelay, takeover, single)
 	d.Publish("a")
 	d.Must(barrier.Wait(d.Ctx))
 	stopped.Freeze()
+	sendHeartbeats()
 	barrier.Release()
 
 	d.Start(takeover)
@@ -119,11 +121,13 @@ func stopDuringThePOST(t *testing.T, policy fixture.Env) (*fixture.Deployment, *
 		return testkit.Action{}
 	})
 	d.Defaults = policy
+	viaRelay, sendHeartbeats := d.RelayedWithHeartbeats()
 
-	stopped := d.Start(takeover, single)
+	stopped := d.Start(viaRelay, takeover, single)
 	d.Publish("a")
 	d.Begun("a", 1)
 	stopped.Freeze()
+	sendHeartbeats()
 	close(answer) // the failure waits in the stopped one's socket
 	d.AnsweredBy("a", 1)
 
