@@ -59,7 +59,7 @@ func TestAServerThatLoads(t *testing.T) {
 	must(t, client.Save(ctx).Err())
 	must(t, server.kill())
 	server.args = append(server.args, "--key-load-delay", "5000", "--loading-process-events-interval-bytes", "1024")
-	must(t, server.start())
+	must(t, server.startUntil(isLoading))
 	_, err := s.Claim(ctx, r)
 	for err != nil && !strings.Contains(err.Error(), "LOADING") { // connections from before the restart
 		_, err = s.Claim(ctx, r)

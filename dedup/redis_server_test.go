@@ -3,6 +3,7 @@
 package dedup
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -32,7 +33,7 @@ type redisServer struct {
 	output  bytes.Buffer
 }
 
-// startRedis starts a server and returns when it answers.
+// startRedis starts a server and returns when it is ready.
 func startRedis(parent string, args ...string) (*redisServer, error) {
 	dir, err := os.MkdirTemp(parent, "redis")
 	if err != nil {
@@ -60,7 +61,15 @@ func serverCommand(args ...string) *exec.Cmd {
 	return exec.Command(program, args...)
 }
 
+// start returns when the server has loaded its data. Before that it answers too, but refuses nearly every command.
 func (s *redisServer) start() error {
+	return s.startUntil(func(answer string) bool { return !isLoading(answer) })
+}
+
+func isLoading(answer string) bool { return strings.HasPrefix(answer, "-LOADING") }
+
+// startUntil starts the server, and returns when its answer to a PING is the wanted one.
+func (s *redisServer) startUntil(isWanted func(answer string) bool) error {
 	s.process = serverCommand(s.args...)
 	s.process.Stdout, s.process.Stderr = &s.output, &s.output
 	// A test binary that is killed takes its server along.
@@ -70,12 +79,14 @@ func (s *redisServer) start() error {
 	}
 	deadline := time.Now().Add(patience)
 	for time.Now().Before(deadline) {
-		if s.answers() {
+		answer, err := s.ping()
+		if err == nil && isWanted(answer) {
 			return nil
 		}
+		<-time.After(10 * time.Millisecond) // only polling shows when it is ready
 	}
 	_ = s.stop()
-	return fmt.Errorf("redis-server does not answer: %s", s.output.String())
+	return fmt.Errorf("redis-server is not ready: %s", s.output.String())
 }
 
 // port returns the port that the server listens on.
@@ -84,20 +95,18 @@ func (s *redisServer) port() string {
 	return port
 }
 
-// answers waits a moment for any answer; an error such as NOAUTH is one.
-func (s *redisServer) answers() bool {
+// ping waits a moment for an answer; a refusal such as NOAUTH is one.
+func (s *redisServer) ping() (answer string, err error) {
 	connection, err := net.DialTimeout("tcp", s.address, 100*time.Millisecond)
 	if err != nil {
-		<-time.After(10 * time.Millisecond) // only polling shows when it listens
-		return false
+		return "", err
 	}
 	defer connection.Close()
 	_ = connection.SetDeadline(time.Now().Add(time.Second))
 	if _, err := connection.Write([]byte("PING\r\n")); err != nil {
-		return false
+		return "", err
 	}
-	n, err := connection.Read(make([]byte, 64))
-	return err == nil && n > 0
+	return bufio.NewReader(connection).ReadString('\n')
 }
 
 // kill ends the server as a crash does. It may be called more than once.
