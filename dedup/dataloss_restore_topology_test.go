@@ -18,7 +18,7 @@ func TestSuccessesSurviveAFailoverWithoutTheLatestWrites(t *testing.T) {
 	order(t, primary, "ACL SETUSER default -psync -sync")
 	order(t, primary, "CLIENT KILL TYPE replica")
 	keys := replica.process("order", 100)
-	must(t, tr.primary.kill())
+	tr.killPrimary(t)
 
 	wantVerdicts(t, replica.Store, Done, keys...)
 	wantEqual(t, "restored", len(keys), replica.mark())
@@ -52,7 +52,7 @@ func TestAReplicaThatDiesInAFailoverRaisesDoubt(t *testing.T) {
 	dead := startSending(t, cfg, "orders")
 	must(t, within(patience, func() error { return newClient(t, tr.replica).Get(t.Context(), dead.key).Err() }))
 
-	must(t, tr.primary.kill())
+	tr.killPrimary(t)
 
 	wantEqual(t, "doubted", heldBySender, startSending(t, cfg, "orders").redeliver(2*heldBySender))
 }

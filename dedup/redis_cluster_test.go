@@ -27,6 +27,10 @@ type redisCluster struct {
 
 const slots = 16384
 
+// longFailureTimeout is after how many milliseconds of silence a server counts as failed. It keeps a busy machine from causing
+// failovers. A test that wants one shortens it.
+const longFailureTimeout = "60000"
+
 // startCluster starts three primaries and so many replicas, and returns when
 // all of them agree that the cluster is complete.
 func startCluster(parent string, replicas int, args ...string) (*redisCluster, error) {
@@ -37,7 +41,7 @@ func startCluster(parent string, replicas int, args ...string) (*redisCluster, e
 			return nil, errors.Join(err, c.stop())
 		}
 		node, err := startRedis(parent, append([]string{
-			"--cluster-enabled", "yes", "--cluster-port", bus, "--cluster-node-timeout", "1000",
+			"--cluster-enabled", "yes", "--cluster-port", bus, "--cluster-node-timeout", longFailureTimeout,
 			"--cluster-replica-validity-factor", "0", "--repl-diskless-sync-delay", "0",
 		}, args...)...)
 		if err != nil {
@@ -273,6 +277,9 @@ func TestAClusterThatLosesANode(t *testing.T) {
 
 	// Its replica takes over, with what it had to have.
 	must(t, c.primaries[0].kill())
+	for _, survivor := range c.nodes()[1:] {
+		order(t, newClient(t, survivor), "CONFIG SET cluster-node-timeout 1000")
+	}
 	eventually(t, careful, claimRequest(onFirst), Done)
 	eventually(t, s, claimRequest(onThird), Busy)
 

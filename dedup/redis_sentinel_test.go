@@ -65,7 +65,7 @@ func startSentinel(parent string, primary *redisServer) (*redisServer, error) {
 	text := strings.Join([]string{
 		"port " + port, "bind 127.0.0.1", "dir " + dir,
 		"sentinel monitor " + sentinelName + " 127.0.0.1 " + primary.port() + " 2",
-		"sentinel down-after-milliseconds " + sentinelName + " 500",
+		"sentinel down-after-milliseconds " + sentinelName + " " + longFailureTimeout,
 		"sentinel failover-timeout " + sentinelName + " 2000",
 	}, "\n")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -124,6 +124,15 @@ func newTrio(t *testing.T, args ...string) *trio {
 	return tr
 }
 
+// killPrimary begins a failover. The sentinels promote a replica only if its link broke less than ten timeouts ago.
+func (tr *trio) killPrimary(t *testing.T) {
+	t.Helper()
+	must(t, tr.primary.kill())
+	for _, sentinel := range tr.sentinels {
+		order(t, newClient(t, sentinel), "SENTINEL SET "+sentinelName+" down-after-milliseconds 2000")
+	}
+}
+
 func TestAFailoverWithAllWritesIsNoLoss(t *testing.T) {
 	t.Parallel()
 	tr := newTrio(t)
@@ -134,7 +143,7 @@ func TestAFailoverWithAllWritesIsNoLoss(t *testing.T) {
 	if err := within(patience, func() error { return s.Probe(context.Background(), testKey(t)) }); err != nil { // waits for the replica
 		t.Fatal(err)
 	}
-	must(t, tr.primary.kill())
+	tr.killPrimary(t)
 	wantLoss(t, s, "")
 	order(t, newClient(t, tr.replica), "FLUSHALL")
 	wantLoss(t, s, "emptied")
@@ -182,7 +191,7 @@ func TestASuccessOutlivesAFailover(t *testing.T) {
 
 	must(t, s.Probe(ctx, testKey(t)))
 
-	must(t, tr.primary.kill())
+	tr.killPrimary(t)
 	eventually(t, s, claimRequest(r.Key), Done)
 	eventually(t, other, claimRequest(testKey(t)), Claimed) // the new primary takes writes
 
