@@ -182,10 +182,31 @@ func TestWaitingBesideMessagesThatCrashTheService(t *testing.T) {
 			time.Sleep(10 * time.Minute)
 
 			for _, m := range d.Broker.Messages(world.DeadLetterQueue) {
-				d.WantText("a dead letter's ID", m.ID, "bad")
+				if !d.endedBesideNewCrash(m.ID) {
+					d.WantText("a dead letter's ID", m.ID, "bad")
+				}
 			}
 		})
 	}
+}
+
+// endedBesideNewCrash reports whether a bad message's first request cut off the last request of this ID. Only repeats are kept
+// apart, because nothing shows beforehand that a new message will crash the service.
+func (d *day) endedBesideNewCrash(id string) bool {
+	requests := d.Requests()
+
+	var last world.Request
+	for _, r := range requests {
+		if r.ID == id {
+			last = r
+		}
+	}
+
+	return slices.ContainsFunc(requests, func(r world.Request) bool {
+		isNewCrash := strings.HasPrefix(r.ID, "bad") && !r.Flagged
+		isDuringLast := !r.At.Before(last.At) && !r.At.After(last.At.Add(serviceTime))
+		return isNewCrash && isDuringLast
+	})
 }
 
 // These answers look like an outage, and lead to a probe.
