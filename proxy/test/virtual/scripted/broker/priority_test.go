@@ -135,8 +135,12 @@ func TestAMessageHasNoPriorityInTheWorkQueueAndGetsItBack(t *testing.T) {
 		w.AwaitRequest("job", 1)
 		w.PublishTo(world.Queue, withPriorityOf(world.Message("waiting"), priority))
 
-		w.Await("both are in the work queue", func() bool { return len(w.Broker.Messages(story.WorkQueue)) == 2 })
-		wantPriority(w, story.WorkQueue, 2, "none")
+		time.Sleep(time.Minute)
+		wantPriority(w, story.WorkQueue, 1, "none")
+
+		time.Sleep(15 * time.Minute) // each message has been replaced by a copy
+		wantPriority(w, story.WorkQueue, 1, "none")
+		wantPriority(w, world.Queue, 1, priority)
 
 		w.Job("job", 1).WantReport("reject", http.StatusNoContent)
 		time.Sleep(time.Minute)
