@@ -67,15 +67,15 @@
 //
 // # Guarantees
 //
-// One call of Post puts at most one POST on the wire. Post tries another connection only if the previous one got at most
-// the request's first two bytes. The Transport of net/http retries in more cases, so this package does not use it.
+// One call of Post puts at most one POST on the wire. Post tries another connection only if the previous one got no byte
+// of the request. The Transport of net/http retries in more cases, so this package does not use it.
 //
-// A failed request is Unreachable only if at most two bytes were handed to the operating system, or if the port
+// A failed request is Unreachable only if no byte was handed to the operating system, or if the port
 // provably refuses plain HTTP or speaks another protocol. Every other request without a complete answer is Unknown,
 // because the service may have done the work.
 //
-// On Linux, a local server without TLS may get those bytes alone, and the rest once it has read them. So a request that still
-// waits in the listen queue when the server stops is Unreachable.
+// A request is written whole and at once. To learn beforehand whether a server still reads, a client would have to change the
+// shape or timing of its bytes, and some server depends on each.
 //
 // Hanging up would abort the service's handler. So Post reads a successful answer to its end, even a long one. If that
 // answer comes before the request's body is sent, Post finishes sending it.

@@ -15,7 +15,7 @@ const (
 	Fail
 	// Reject means the service will never accept this message.
 	Reject
-	// Unreachable means at most two bytes of the request were sent, or the port proved to speak TLS or another protocol.
+	// Unreachable means no byte of the request was sent, or the port proved to speak TLS or another protocol.
 	Unreachable
 	// Accepted means the service has started a job and will report its outcome.
 	Accepted

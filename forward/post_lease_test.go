@@ -129,7 +129,7 @@ func TestPermitStopsRequest(t *testing.T) {
 		}
 		asked := 0
 		sent := c.Post(context.Background(), &Request{Body: []byte(body), Permit: func() error { asked++; return nil }})
-		if sent.Outcome != Done || asked != 1 && asked != 2 { // a knock asks too
+		if sent.Outcome != Done || asked != 1 {
 			t.Errorf("body %q: %v, %v, asked %d times", body, sent.Outcome, sent.Err, asked)
 		}
 	}

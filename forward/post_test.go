@@ -26,7 +26,7 @@ func TestPostEveryStatus(t *testing.T) {
 	client := newTestClient(t, server.URL, withInbox)
 	for status := 200; status <= 599; status++ {
 		result := client.Post(t.Context(), &Request{IdempotencyKey: strconv.Itoa(status), Body: []byte("x")})
-		want := Result{Outcome: wantOutcomeOfHandler(status), Status: status, Elapsed: result.Elapsed, Waited: result.Waited}
+		want := Result{Outcome: wantOutcomeOfHandler(status), Status: status, Elapsed: result.Elapsed}
 		if status/100 == 3 {
 			want.Location = "/elsewhere"
 		}

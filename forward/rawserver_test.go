@@ -129,9 +129,6 @@ func newTestClient(t *testing.T, url string, change ...func(*Config)) *Client {
 	t.Cleanup(c.Close)
 	c.pool.keepsAlive = true              // as after two answers on a connection
 	c.pool.maxLocalAge = maxConnectionAge // tests count connections, and a busy machine stretches a second
-	c.knocker.readsOn.Store(true)         // as after a knock of two bytes
-	c.knocker.wasSilent.Store(true)
-	c.knocker.sendsDate.Store(true)
 	return c
 }
 
