@@ -1,15 +1,12 @@
 package forward
 
 import (
-	"errors"
 	"net/http"
 	"strings"
 )
 
 // actionHeader lets the service choose the outcome, whatever the status.
 const actionHeader = "Delivery-Action"
-
-var errContradiction = errors.New("the answer contradicts itself in Delivery-Action: send one value, in a header")
 
 // action is what the values of Delivery-Action say together. A proxy may have joined repeated headers with commas.
 type action struct {
@@ -68,12 +65,3 @@ func outcomeNamed(word string) Outcome {
 
 // requestedOutcome returns the outcome that Delivery-Action names, or Unknown if it names none.
 func requestedOutcome(h http.Header) Outcome { return parseAction(h).outcome }
-
-// checkTrailer turns a success into Unknown if a Delivery-Action trailer contradicts it. A trailer never chooses the
-// outcome, because proxies drop trailers.
-func (r *Result) checkTrailer(trailer http.Header) {
-	if r.Succeeded() && trailer.Get(actionHeader) != "" && requestedOutcome(trailer) != r.Outcome {
-		r.Outcome = Unknown
-		r.Err = errContradiction
-	}
-}

@@ -10,10 +10,6 @@ import (
 	"rabbitonce/forward/internal/readable"
 )
 
-// ErrNoDoneText is Result.Err when an answer has a status of success, but counts as unknown because it lacks
-// FORWARD_DONE_TEXT.
-var ErrNoDoneText = errors.New("the answer lacks FORWARD_DONE_TEXT")
-
 var (
 	// returnAddress matches a parameter with a slash, as in /login?next=/orders/new, even if it is percent-encoded.
 	returnAddress = regexp.MustCompile(`([?&])[^&#]*(?:/|%(?:25)*2[Ff])[^&#]*`)
@@ -21,9 +17,9 @@ var (
 )
 
 // lacksDoneText reports whether an answer with a status of success fails to confirm the work. An error status that
-// counts as done, such as 409, needs no text, and Delivery-Action takes precedence.
+// counts as done, such as 409, needs no text.
 func (c *Client) lacksDoneText(status int, header http.Header, body []byte) bool {
-	if c.config.DoneText == "" || status >= http.StatusBadRequest || requestedOutcome(header) == Done {
+	if c.config.DoneText == "" || status >= http.StatusBadRequest {
 		return false
 	}
 	if is3xx(status) {

@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -65,7 +64,7 @@ func TestOnlyAnAnswerWithTheDoneTextSucceeds(t *testing.T) {
 			for range 2 { // a client's first answer never takes the fast path
 				result := client.Post(t.Context(), &Request{})
 				wantEqual(t, "outcome", c.want, result.Outcome)
-				wantEqual(t, "blames the text", c.want == Unknown, errors.Is(result.Err, ErrNoDoneText))
+				wantEqual(t, "blames the text", c.want == Unknown, result.Why == WhyNoDoneText)
 			}
 		})
 	}

@@ -1,9 +1,6 @@
 package forward
 
-import (
-	"errors"
-	"net/http"
-)
+import "net/http"
 
 // JSON-RPC and GraphQL report an invalid message with 200, and SOAP with 500. Such an error can also follow the saving,
 // or pass. With a search, FORWARD_STATUS_REJECT may therefore share 200 with FORWARD_STATUS_DONE, and 500 with
@@ -43,7 +40,7 @@ func (c *Config) sharesRejection(status int) bool {
 // IsDoubtfulRejection reports whether a result is a complete answer of the service that rejects the message, unless the
 // search finds its work.
 func (c *Config) IsDoubtfulRejection(r Result) bool {
-	isComplete := r.Err == nil || errors.Is(r.Err, ErrFailText) || errors.Is(r.Err, ErrNoDoneText)
+	isComplete := r.Why == WhyListed || r.Why == WhyFailText || r.Why == WhyNoDoneText
 	return r.Outcome == Unknown && isComplete && r.Origin == FromService && c.RejectsUnlessFound(r.Status)
 }
 

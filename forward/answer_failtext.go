@@ -60,19 +60,3 @@ func (p *post) scanForFailText(status int, header http.Header, body io.Reader) [
 	}
 	return p.finder.Find(header, body, p.client.failText)
 }
-
-// applyFailText makes a result the failure that FORWARD_FAIL_TEXT means. found is the text to quote.
-func (p *post) applyFailText(result *Result, found []byte) {
-	result.override(p.client.failTextOutcome(result.Status), ErrFailText)
-	result.Excerpt = p.failTextExcerpt(found)
-	result.PageText = "" // that of a success would hide the error
-}
-
-// failTextOutcome returns what FORWARD_FAIL_TEXT means. With the search as the health check, the text has to match any
-// error, and GraphQL can report one after it has saved. A doubtful rejection is left to the search as well.
-func (c *Client) failTextOutcome(status int) Outcome {
-	if c.config.HealthPath == healthByLookup || c.config.sharesRejection(status) {
-		return Unknown
-	}
-	return Fail
-}

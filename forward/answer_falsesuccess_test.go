@@ -9,8 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"rabbitonce/forward/internal/falsesuccess"
+	"testing/synctest"
 )
 
 const (
@@ -220,13 +219,82 @@ func TestAHealthCheckQuotesNoSourceCode(t *testing.T) {
 	wantEqual(t, "the quote", sourceCodeNote, client.Quotes().Health)
 }
 
-func TestEverySignHasARemedyThatFitsIntoADeadLetter(t *testing.T) {
-	const maxErrorHeader = 512
-
-	for sign := falsesuccess.SourceCode; sign <= falsesuccess.EmptyFromProxy; sign++ {
-		described := new(Config).describeSign(sign)
-		if described.Problem == "" || described.Remedy == "" || len(described.Error()) > maxErrorHeader {
-			t.Errorf("sign %d: %q", sign, described)
+func TestAnInterimStatusIsNoAnswerWhateverItNames(t *testing.T) {
+	server := newRawServer(t, "tcp", "127.0.0.1:0", func(c *rawConn) {
+		if c.request() {
+			c.send("HTTP/1.1 101 Switching Protocols\r\nDelivery-Action: done\r\n\r\n")
 		}
+	})
+	checkOutcome(t, newTestClient(t, server.url()).Post(t.Context(), &Request{}), Unknown)
+}
+
+// The answers are in order of strength. Each exception leaves the doubts up to its weakest in force.
+func TestWhatOverridesADoubtOfSuccess(t *testing.T) {
+	const lateHeader = "\nWarning: Cannot modify header information - headers already sent in /a.php on line 9\n"
+
+	answers := []struct {
+		why          Why
+		header, body string
+	}{
+		{WhySourceCode, "200 OK", "<?php book();"},
+		{WhyFatalError, "200 OK", fatalReport},
+		{WhyLoginRedirect, "302 Found\r\nLocation: /login/noon", ""},
+		{WhyEarlyOutput, "200 OK", lateHeader},
+		{WhyWebPage, "200 OK", closedPage},
+		{WhyErrorBody, "200 OK", `{"ok":false}`},
+		{WhyEmptyFromProxy, "200 OK\r\nServer: Caddy", ""},
+	}
+
+	for name, c := range map[string]struct {
+		change  func(*Config)
+		request Request
+		header  string
+		weakest Why
+	}{
+		"nothing":               {unchanged, Request{}, "", WhyEmptyFromProxy},
+		"long work":             {unchanged, Request{ReportURL: "http://sidecar/reports/secret"}, "", WhyEmptyFromProxy},
+		"a reply":               {unchanged, Request{KeepAnswer: true}, "", WhyWebPage},
+		"every 2xx listed":      {func(c *Config) { c.StatusDone = Statuses{{200, 302}} }, Request{}, "", WhyWebPage},
+		"Delivery-Action: done": {unchanged, Request{}, "\r\nDelivery-Action: done", WhyFatalError},
+		"FORWARD_DONE_TEXT":     {func(c *Config) { c.DoneText = "o" }, Request{}, "", WhyFatalError},
+	} {
+		for _, answer := range answers {
+			synctest.Test(t, func(t *testing.T) {
+				client := newPipeClient(t, func(e pipeExchange) {
+					e.send(fmt.Sprintf("HTTP/1.1 %s%s\r\nContent-Length: %d\r\n\r\n%s", answer.header, c.header, len(answer.body), answer.body))
+				}, func(c *Config) { c.StatusDone = Statuses{{200, 200}, {302, 302}} }, c.change)
+
+				result := client.Post(t.Context(), &c.request)
+
+				switch {
+				case client.config.DoneText != "" && answer.why == WhyEmptyFromProxy:
+					wantEqual(t, name, WhyNoDoneText, result.Why)
+				case answer.why <= c.weakest:
+					wantEqual(t, name, answer.why, result.Why)
+					checkOutcome(t, result, Unknown)
+				default:
+					checkOutcome(t, result, Done)
+				}
+			})
+		}
+	}
+}
+
+func TestABlankLineMayHideAJobOnlyIfOneWasOffered(t *testing.T) {
+	offer := Request{ReportURL: "http://sidecar/reports/secret"}
+
+	for name, c := range map[string]struct {
+		body    string
+		request Request
+		want    Why
+	}{
+		"a blank line":         {"\n", offer, WhyEarlyOutput},
+		"no body":              {"", offer, WhyStatus},
+		"a blank line, no job": {"\n", Request{}, WhyStatus},
+	} {
+		result := newTestClient(t, newHTTPServer(t, answerIn(t, "in one piece", c.body)).URL).Post(t.Context(), &c.request)
+
+		wantEqual(t, name, c.want, result.Why)
+		wantEqual(t, name+" may run a job", c.want == WhyEarlyOutput, result.MayRunJob())
 	}
 }

@@ -2,7 +2,6 @@ package forward
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"net/http"
 	"time"
@@ -26,18 +25,19 @@ const maxFatalReport = 8 * maxExcerpt
 
 // finishSuccess reads a success to its end, and keeps its body if the request asks for that. start is what has been
 // read. An error means that the answer broke off, and that the work may be unfinished.
-func (p *post) finishSuccess(conn *conn, response *http.Response, body *bodyReader, start []byte, result *Result) error {
+func (p *post) finishSuccess(conn *conn, response *http.Response, body *bodyReader, start []byte) error {
+	seen := &p.seen
 	isLong := !body.ended()
 
 	read := start
-	if p.request.KeepAnswer && result.Outcome == Done {
-		result.Answer, read = p.keepHTTPAnswer(response, body, start)
+	if p.request.KeepAnswer && seen.stated == Done {
+		p.kept, read = p.keepHTTPAnswer(response, body, start)
 	}
 	if !isLong {
 		return nil
 	}
 
-	isDecided := p.handlerHasDecided(response, start, result.Outcome)
+	isDecided := p.handlerHasDecided(response, start, seen.stated)
 	if isDecided {
 		linger := time.AfterFunc(maxLinger, conn.interruptReads)
 		defer func() {
@@ -51,7 +51,7 @@ func (p *post) finishSuccess(conn *conn, response *http.Response, body *bodyRead
 	var jsonError falsesuccess.JSONErrorFinder      // GraphQL puts its errors behind the data
 	whole := io.TeeReader(io.MultiReader(bytes.NewReader(read), body), io.MultiWriter(fatal, &jsonError))
 
-	found := p.scanForFailText(response.StatusCode, response.Header, whole)
+	seen.failText = p.scanForFailText(response.StatusCode, response.Header, whole)
 	_, err := io.Copy(io.Discard, whole)
 	if err != nil && !isDecided {
 		return err
@@ -63,42 +63,9 @@ func (p *post) finishSuccess(conn *conn, response *http.Response, body *bodyRead
 		p.lateFatal = fatal.Report()
 	}
 
-	if found != nil {
-		p.applyFailText(result, found)
-		return nil
-	}
-
-	restsOnDoneText := response.ContentLength < 0 && is2xx(response.StatusCode) && result.Outcome == Done
-	if err != nil && restsOnDoneText && p.request.Diagnose {
-		result.Err = unfinishedError{error: errors.New("the answer had not ended when reading stopped"), hint: earlyDoneTextHint}
-	}
+	restsOnDoneText := response.ContentLength < 0 && is2xx(response.StatusCode) && seen.stated == Done && seen.failText == nil
+	seen.stoppedAtDoneText = err != nil && restsOnDoneText
 	return nil
-}
-
-const earlyDoneTextHint = "once FORWARD_DONE_TEXT is found in a long answer, rabbitonce hangs up after two seconds, " +
-	"which can abort the handler. Look in the service whether the work was saved. " +
-	"The text must be printed after the work is saved and within the first 64 KiB"
-
-// unfinishedError is why a success does not count: its exchange has not ended.
-type unfinishedError struct {
-	error
-	hint string
-}
-
-func (e unfinishedError) Unwrap() error { return e.error }
-
-// UnfinishedHint tells package hint what the operator can do, which the status would hide.
-func (e unfinishedError) UnfinishedHint() string { return e.hint }
-
-// unfinishedAnswer adds a hint to the error of a long success that broke off.
-func (p *post) unfinishedAnswer(err error) error {
-	hint := "the service begins a long answer with a success, and does not end it: " +
-		"look in its log for an exception, or for a request that outlasts FORWARD_TIMEOUT"
-
-	if allowsDoneText := !p.client.config.Batches() && !p.client.config.LongWork(); allowsDoneText {
-		hint += ". If a text is printed after the work is saved and within the first 64 KiB, set FORWARD_DONE_TEXT to that text"
-	}
-	return unfinishedError{error: err, hint: hint}
 }
 
 // handlerHasDecided reports whether the start of a success shows the handler's decision, so that the success stands even

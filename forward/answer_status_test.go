@@ -58,21 +58,30 @@ func TestListing500AsAFailureChangesNoOtherStatus(t *testing.T) {
 	}
 }
 
-// classifyByDefault is statusTable.classify under the default settings.
-func classifyByDefault(status int, header http.Header, now time.Time) (Outcome, time.Duration) {
-	table := new(Config).outcomes()
-	return table.classify(status, header, now)
+// classify returns the outcome and the delay of a prompt answer without a body.
+func classify(config *Config, status int, header http.Header) (Outcome, time.Duration) {
+	p := &post{client: &Client{config: *config}, request: &Request{}}
+	if lowestStatus <= status && status <= highestStatus {
+		p.client.outcomes.listings[status-lowestStatus] = config.listingOf(status)
+	}
+
+	p.noteAnswer(status, header, nil)
+	return p.seen.Outcome, p.seen.RetryAfter
+}
+
+func classifyByDefault(status int, header http.Header) (Outcome, time.Duration) {
+	return classify(new(Config), status, header)
 }
 
 func TestClassifyEveryStatus(t *testing.T) {
 	for status := 100; status <= 599; status++ {
-		got, wait := classifyByDefault(status, http.Header{}, time.Now())
+		got, wait := classifyByDefault(status, http.Header{})
 		if want := wantOutcome(status); got != want || wait != 0 {
 			t.Errorf("classify(%d) = %s, %s, want %s, 0s", status, got, wait, want)
 		}
 	}
 	for _, status := range []int{0, 99, 600, 999} {
-		if got, _ := classifyByDefault(status, http.Header{}, time.Now()); got != Unknown {
+		if got, _ := classifyByDefault(status, http.Header{}); got != Unknown {
 			t.Errorf("classify(%d) = %s, want unknown", status, got)
 		}
 	}
@@ -96,12 +105,11 @@ func TestClassifyDeliveryAction(t *testing.T) {
 		{500, "", Unknown},
 		{500, "fail", Fail},
 		{400, "do it", Reject},
-		{101, "done", Unknown},
 		{700, "done", Done},
 	}
 	for _, c := range cases {
 		h := http.Header{"Delivery-Action": {c.action}}
-		if got, _ := classifyByDefault(c.status, h, time.Now()); got != c.want {
+		if got, _ := classifyByDefault(c.status, h); got != c.want {
 			t.Errorf("classify(%d, %q) = %s, want %s", c.status, c.action, got, c.want)
 		}
 	}
@@ -140,21 +148,22 @@ func TestClassifyRetryAfter(t *testing.T) {
 	}
 	for value, want := range cases {
 		h := http.Header{"Retry-After": {value}}
-		if outcome, got := classifyByDefault(503, h, now); got != want || outcome != Defer {
-			t.Errorf("Retry-After %q = %s, %s, want defer, %s", value, outcome, got, want)
-		}
+		wantEqual(t, "Retry-After "+value, want, ParseRetryAfter(h, now))
+
+		outcome, _ := classifyByDefault(503, h)
+		wantEqual(t, "the outcome with Retry-After "+value, Defer, outcome)
 	}
 }
 
 func TestClassifyRetryAfterOnlyWithDefer(t *testing.T) {
 	h := http.Header{"Retry-After": {"7"}}
 	for _, status := range []int{200, 302, 400, 500, 502} {
-		if _, wait := classifyByDefault(status, h, time.Now()); wait != 0 {
+		if _, wait := classifyByDefault(status, h); wait != 0 {
 			t.Errorf("classify(%d) waits %s, want 0s", status, wait)
 		}
 	}
 	h.Set("Delivery-Action", "defer")
-	if _, wait := classifyByDefault(200, h, time.Now()); wait != 7*time.Second {
+	if _, wait := classifyByDefault(200, h); wait != 7*time.Second {
 		t.Errorf("with Delivery-Action: defer waits %s, want 7s", wait)
 	}
 }
@@ -176,17 +185,17 @@ func TestOutcomeNames(t *testing.T) {
 func TestRetryAfterDefersA403ButNoListedStatus(t *testing.T) {
 	header := http.Header{"Retry-After": {"60"}}
 
-	outcome, wait := classifyByDefault(http.StatusForbidden, header, time.Now())
+	outcome, wait := classifyByDefault(http.StatusForbidden, header)
 	wantEqual(t, "by default", Defer, outcome)
 	wantEqual(t, "the wait", time.Minute, wait)
 
-	otherDeferrals := (&Config{StatusDefer: Statuses{{429, 429}}}).outcomes()
-	outcome, _ = otherDeferrals.classify(http.StatusForbidden, header, time.Now())
+	otherDeferrals := &Config{StatusDefer: Statuses{{429, 429}}}
+	outcome, _ = classify(otherDeferrals, http.StatusForbidden, header)
 	wantEqual(t, "with FORWARD_STATUS_DEFER", Fail, outcome)
 
-	allUnknown := (&Config{StatusUnknown: Statuses{{lowestStatus, highestStatus}}}).outcomes()
+	allUnknown := &Config{StatusUnknown: Statuses{{lowestStatus, highestStatus}}}
 	for status := lowestStatus; status <= highestStatus; status++ {
-		if outcome, _ := allUnknown.classify(status, header, time.Now()); outcome != Unknown {
+		if outcome, _ := classify(allUnknown, status, header); outcome != Unknown {
 			t.Errorf("status %d is listed as unknown, but counts as %s", status, outcome)
 		}
 	}

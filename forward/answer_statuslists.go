@@ -141,20 +141,63 @@ func (c *Config) checkStatuses() (problems []error) {
 }
 
 // ListsStatus reports whether any FORWARD_STATUS_* setting lists status.
-func (c *Config) ListsStatus(status int) bool {
-	_, listed := c.listedOutcome(status)
-	return listed
+func (c *Config) ListsStatus(status int) bool { return c.listingOf(status).isListed }
+
+// listing is what the FORWARD_STATUS_* settings say of a status.
+type listing struct {
+	isListed bool
+	outcome  Outcome
 }
 
-// listedOutcome returns the outcome that a FORWARD_STATUS_* setting gives to status, if any setting lists it.
-func (c *Config) listedOutcome(status int) (outcome Outcome, listed bool) {
+func (c *Config) listingOf(status int) (found listing) {
 	for _, list := range c.statusLists() {
 		if c.decides(list, status) {
-			outcome = list.outcome
-			listed = true
+			found = listing{isListed: true, outcome: list.outcome}
 		}
 	}
-	return outcome, listed
+	return found
+}
+
+// OutcomeOf returns what a status means under these settings, if the rest of its answer says nothing.
+func (c *Config) OutcomeOf(status int) Outcome { return c.judgeStatus(status, new(evidence)) }
+
+// judgeStatus fills bare with an answer that has only a status, and returns its meaning.
+func (c *Config) judgeStatus(status int, bare *evidence) Outcome {
+	*bare = evidence{config: c, step: answered, listing: c.listingOf(status)}
+	bare.Status = status
+
+	return firstMeaning(bare).outcome(bare)
+}
+
+// statusTable saves each request the search through the lists.
+type statusTable struct {
+	outcomes [statusCount]Outcome
+	listings [statusCount]listing
+}
+
+func (c *Config) outcomes() statusTable {
+	var table statusTable
+	var bare evidence
+
+	for status := lowestStatus; status <= highestStatus; status++ {
+		table.outcomes[status-lowestStatus] = c.judgeStatus(status, &bare)
+		table.listings[status-lowestStatus] = bare.listing
+	}
+	return table
+}
+
+func (t *statusTable) outcome(status int) Outcome {
+	if status < lowestStatus || status > highestStatus {
+		return Unknown
+	}
+	return t.outcomes[status-lowestStatus]
+}
+
+func (t *statusTable) listing(status int) listing {
+	if status < lowestStatus || status > highestStatus {
+		return listing{}
+	}
+	return t.listings[status-lowestStatus]
 }
 
 func is2xx(status int) bool { return status/100 == 2 }

@@ -14,8 +14,8 @@ type protocol interface {
 	writeBody(conn *conn, body []byte) error
 	// readsAfterAnswer reports whether a handler can go on reading the body after its complete answer.
 	readsAfterAnswer() bool
-	// readAnswer reads and classifies the answer. reusable reports that the connection can carry another request.
-	readAnswer(ctx context.Context, p *post, conn *conn) (result Result, reusable bool)
+	// readAnswer reads and judges the answer. reusable reports that the connection can carry another request.
+	readAnswer(ctx context.Context, p *post, conn *conn) (reusable bool)
 }
 
 func (t *target) protocol() protocol {

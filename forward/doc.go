@@ -48,7 +48,7 @@
 //
 // The service can also name the outcome in a header, such as Delivery-Action: done. That takes precedence over the status,
 // and over StatusDone.
-// docs/5-reference/http.md lists all statuses and headers.
+// Result.Why names the rule that has decided. docs/5-reference/http.md lists all statuses and headers.
 //
 // # What the caller does
 //

@@ -63,7 +63,7 @@ func TestDocsOutcomes(t *testing.T) {
 		if documented[status] == "" && is4xx(status) {
 			documented[status] = other4xx
 		}
-		outcome, _ := classifyByDefault(status, http.Header{}, time.Now())
+		outcome, _ := classifyByDefault(status, http.Header{})
 		if documented[status] != outcome.String() {
 			t.Errorf("status %d is documented as %q, the code says %s", status, documented[status], outcome)
 		}

@@ -57,12 +57,13 @@ func (fastCGI) writeBody(conn *conn, body []byte) error { return fastcgi.WriteBo
 // readsAfterAnswer is false, because the end record also ends the script's input, even with fastcgi_finish_request.
 func (fastCGI) readsAfterAnswer() bool { return false }
 
-// readAnswer reads and classifies the script's answer. PHP's errors go into the excerpt of a failure, and otherwise
+// readAnswer reads and judges the script's answer. PHP's errors go into the excerpt of a failure, and otherwise
 // into the log. A FastCGI connection is never reusable.
 //
 // Every answer is read to its end record, and none is decided before: PHP reports a fatal error last.
-func (fastCGI) readAnswer(ctx context.Context, p *post, conn *conn) (result Result, reusable bool) {
+func (fastCGI) readAnswer(ctx context.Context, p *post, conn *conn) (reusable bool) {
 	conn.readLimit = math.MaxInt // ReadAnswer has its own limits
+	seen := &p.seen
 
 	var failText []byte
 	answer, kept, err := p.readFastCGIAnswer(conn.reader, func(status int, header http.Header, body io.Reader) {
@@ -73,62 +74,38 @@ func (fastCGI) readAnswer(ctx context.Context, p *post, conn *conn) (result Resu
 		_, _ = io.Copy(io.Discard, whole) //nolint:errcheck // the error comes again when the end record is read
 		p.lateJSONError = jsonError.Found()
 	})
+	p.kept = kept
+
 	if err != nil {
-		err = p.wrapSentError(ctx, err)
-		result = p.incompleteResult(answer.Status, answer.Header, answer.Body, err)
+		p.noteStop(awaitingAnswer, answer.Status, p.wrapSentError(ctx, err))
+		p.describeIncomplete(answer.Header, answer.Body)
 	} else {
-		result = p.classifyAnswer(answer.Status, answer.Header, answer.Body)
-		if result.Outcome == Done && failText != nil { // it came after the start
-			p.applyFailText(&result, failText)
+		p.noteAnswer(answer.Status, answer.Header, answer.Body)
+		if seen.Outcome == Done {
+			seen.failText = failText // which has come after the start
 		}
+		seen.phpProblem = answer.Problem()
 
-		result.applyPHPProblem(&answer)
-		p.checkSuccess(&result, falsesuccess.Answer{
-			Header: answer.Header,
-			Body:   answer.Body,
-			Stderr: answer.Stderr,
-			Fatal:  answer.Fatal != nil,
-		})
-		p.withholdSourceCode(&result, answer.Header, answer.Body)
-	}
-
-	if result.Outcome == Done {
-		result.Answer = kept
+		p.noteEnd(&falsesuccess.Answer{Header: answer.Header, Body: answer.Body, Stderr: answer.Stderr, Fatal: answer.Fatal != nil}, nil)
+		p.describeAnswer(answer.Header, answer.Body)
 	}
 
 	// The caller parses a batch's list from the excerpt, so the excerpt must stay as it is.
-	hasBatchList := p.request.Batch > 0 && result.Outcome != Unknown && isJSONList(answer.Body)
-	if result.Succeeded() || hasBatchList {
+	hasBatchList := p.request.Batch > 0 && seen.Outcome != Unknown && isJSONList(answer.Body)
+	if seen.statesSuccess() || hasBatchList {
 		p.logStderr(answer.Stderr)
-	} else {
-		result.Excerpt = p.addPHPErrors(result.Excerpt, &answer)
-		if result.PageText != "" {
-			result.PageText = string(p.addPHPErrors([]byte(result.PageText), &answer))
-		}
+		return false
 	}
 
-	return result, false
+	seen.Excerpt = p.addPHPErrors(seen.Excerpt, &answer)
+	if seen.PageText != "" {
+		seen.PageText = string(p.addPHPErrors([]byte(seen.PageText), &answer))
+	}
+	return false
 }
 
 func isJSONList(body []byte) bool {
 	return bytes.HasPrefix(bytes.TrimSpace(body), []byte("[")) && json.Valid(body)
-}
-
-// applyPHPProblem corrects the result of a complete answer whose status was not chosen by the script: the script is
-// missing, or ended with a fatal error. PHP's warnings change nothing.
-func (r *Result) applyPHPProblem(answer *fastcgi.Answer) {
-	if requestedOutcome(answer.Header) != Unknown { // Delivery-Action takes precedence
-		return
-	}
-
-	problem := answer.Problem()
-	switch {
-	case problem == fastcgi.ErrScript:
-		r.Outcome = Fail
-		r.Err = problem
-	case problem == fastcgi.ErrFatal && is2xx(answer.Status):
-		r.override(Unknown, problem) // the script may have died before or after its work
-	}
 }
 
 // addPHPErrors returns the excerpt for a failed request: PHP's fatal error if there is one, and otherwise the given

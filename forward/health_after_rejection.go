@@ -2,7 +2,6 @@ package forward
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -35,39 +34,41 @@ const (
 	maxGathering = time.Second
 )
 
-// reviewRejection turns a rejection by status, or a form's redirect, into a failure if the request's login has ended.
-func (p *post) reviewRejection(ctx context.Context, result *Result) {
-	isBeyondDoubt := result.Requested != Unknown || result.Status == http.StatusPaymentRequired
-	if isBeyondDoubt || p.client.health == nil {
-		return
-	}
-	if result.Outcome != Reject {
-		p.reviewRedirect(ctx, result)
+// reviewAnswer adds a health check to the evidence, if an ended login could explain the answer.
+func (p *post) reviewAnswer(ctx context.Context) {
+	seen := &p.seen
+	if p.client.health == nil || seen.Requested != Unknown {
 		return
 	}
 
-	answer := p.checkHealthAfterAnswer(ctx, result.Status)
-	if answer.deniesAccess() {
-		result.Outcome = Fail
+	switch {
+	case seen.stated == Reject && seen.Status != http.StatusPaymentRequired:
+		p.reviewRejection(ctx)
+	case seen.stated == Unknown && seen.Why == WhyFormRedirect:
+		p.reviewRedirect(ctx)
+	case seen.Outcome == Done && seen.Status >= http.StatusBadRequest && p.client.sessions != nil:
+		// FORWARD_STATUS_DONE may list 404 for a deletion, which is also how some services answer an ended session.
+		seen.sessionFailed = !p.checkHealthAfterAnswer(ctx, seen.Status).passed
+	default:
+		return
 	}
+	seen.judge()
+}
+
+func (p *post) reviewRejection(ctx context.Context) {
+	answer := p.checkHealthAfterAnswer(ctx, p.seen.Status)
+	p.seen.loginEnded = answer.deniesAccess()
 
 	// The handler has just answered. A server error may still hide an ended session, but a plain queue keeps none.
 	isUnrelated := p.client.isPlain() && answer.Status >= http.StatusInternalServerError
-	result.HealthFails = !answer.passed && answer.err == nil && !answer.isRateLimited() && !isUnrelated
+	p.seen.HealthFails = !answer.passed && answer.err == nil && !answer.isRateLimited() && !isUnrelated
 }
 
-// reviewRedirect turns a form's redirect into a failure if the health check is sent to the same page, which must then be the
-// login. Any other denial proves nothing, because a session can end just after the form has saved.
-func (p *post) reviewRedirect(ctx context.Context, result *Result) {
-	isDoubted := result.Outcome == Unknown && result.Err == nil && !p.client.config.ListsStatus(result.Status)
-	if !isDoubted || !isFormRedirect(result.Status) {
-		return
-	}
-
-	answer := p.checkHealthAfterAnswer(ctx, result.Status)
-	if answer.deniesAccess() && is3xx(answer.Status) && isSamePage(p.location, answer.Header.Get("Location")) {
-		result.Outcome = Fail
-	}
+// reviewRedirect notes whether the health check is sent to the same page as the message, which must then be the login.
+// Any other denial proves nothing, because a session can end just after the form has saved.
+func (p *post) reviewRedirect(ctx context.Context) {
+	answer := p.checkHealthAfterAnswer(ctx, p.seen.Status)
+	p.seen.loginEnded = answer.deniesAccess() && is3xx(answer.Status) && isSamePage(p.location, answer.Header.Get("Location"))
 }
 
 // isSamePage reports whether two redirects lead to one page. Some applications choose the page by the query. But a login's
@@ -80,20 +81,6 @@ func isSamePage(location, other string) bool {
 		return false
 	}
 	return query == otherQuery || falsesuccess.IsLoginLocation(page)
-}
-
-// reviewSuccess lets an error status count as done only if its session then passes the health check. FORWARD_STATUS_DONE
-// may list 404 for a deletion, which is also how some services answer an ended session.
-func (p *post) reviewSuccess(ctx context.Context, result *Result) {
-	if p.client.sessions == nil || result.Outcome != Done || result.Status < http.StatusBadRequest || result.Requested != Unknown {
-		return
-	}
-
-	answer := p.checkHealthAfterAnswer(ctx, result.Status)
-	if !answer.passed {
-		result.override(Unknown, errors.New("the status does not count as done, because its session then failed the health check"))
-		result.Answer = nil
-	}
 }
 
 // checkHealthAfterAnswer returns a health check with the request's own headers. Concurrent requests share one.

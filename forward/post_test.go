@@ -26,7 +26,10 @@ func TestPostEveryStatus(t *testing.T) {
 	client := newTestClient(t, server.URL, withInbox)
 	for status := 200; status <= 599; status++ {
 		result := client.Post(t.Context(), &Request{IdempotencyKey: strconv.Itoa(status), Body: []byte("x")})
-		want := Result{Outcome: wantOutcomeOfHandler(status), Status: status, Elapsed: result.Elapsed}
+		want := Result{Outcome: wantOutcomeOfHandler(status), Why: WhyStatus, Status: status, Elapsed: result.Elapsed}
+		if want.Outcome == Unknown {
+			want.Why = WhyGateway
+		}
 		if status/100 == 3 {
 			want.Location = "/elsewhere"
 		}

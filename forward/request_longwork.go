@@ -9,10 +9,6 @@ import (
 // minSilence is the lowest valid FORWARD_SILENCE.
 const minSilence = 100 * time.Millisecond
 
-// ErrNotOffered is Result.Err when the service accepts a job that it has no URL to report on. The outcome is Unknown.
-var ErrNotOffered = errors.New(
-	"the service answered accepted to a request without Delivery-Report, which requires FORWARD_WORK_MAX")
-
 // LongWork reports whether the service may accept a message as a job and report its outcome later.
 func (c *Config) LongWork() bool { return c.WorkMax > 0 }
 
@@ -41,16 +37,8 @@ func (c *Config) checkLongWork() (problems []error) {
 // MayRunJob reports whether the service may have started a job. A complete answer that was meant to end the work has
 // started none, even if it does not count.
 func (r Result) MayRunJob() bool {
-	if falseSuccess := r.FalseSuccess(); falseSuccess != nil {
-		return falseSuccess.mayHideJob()
+	if r.Why.IsFalseSuccess() {
+		return r.Why == WhyEarlyOutput || r.Why == WhyUnknownAction // the service may have meant to accept one
 	}
 	return r.Outcome == Accepted || r.Outcome == Unknown
-}
-
-// checkOffer turns Accepted into Unknown if the request offered no URL for reporting on a job.
-func (r *Result) checkOffer(reportURL string) {
-	if reportURL == "" && r.Outcome == Accepted {
-		r.Outcome = Unknown
-		r.Err = ErrNotOffered
-	}
 }

@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"errors"
 	"net/http"
 	"strings"
 	"testing"
@@ -13,10 +12,11 @@ func TestAcceptedNeedsAReportURL(t *testing.T) {
 		_, _ = w.Write([]byte(r.Header.Get("Delivery-Report")))
 	})
 	client := newTestClient(t, server.URL)
-	if res := client.Post(t.Context(), &Request{}); res.Outcome != Unknown || !errors.Is(res.Err, ErrNotOffered) || !strings.Contains(res.Err.Error(), "FORWARD_WORK_MAX") {
+	res := client.Post(t.Context(), &Request{})
+	if res.Outcome != Unknown || res.Why != WhyNotOffered || !strings.Contains(res.Err.Error(), "FORWARD_WORK_MAX") {
 		t.Errorf("without the URL: %s, %v", res.Outcome, res.Err)
 	}
-	res := client.Post(t.Context(), &Request{ReportURL: "http://sidecar/reports/secret"})
+	res = client.Post(t.Context(), &Request{ReportURL: "http://sidecar/reports/secret"})
 	if res.Outcome != Accepted || string(res.Excerpt) != "http://sidecar/reports/***" {
 		t.Errorf("with the URL: %s, excerpt %q", res.Outcome, res.Excerpt)
 	}

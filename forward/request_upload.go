@@ -14,9 +14,6 @@ const (
 	stallChecks = 10
 )
 
-const slowReaderHint = "the service answers with a success before it has read the body, and then reads slowly: " +
-	"have it read the body before it answers, and set FORWARD_TIMEOUT long enough for that"
-
 var errUploadStalled = errors.New("the service has stopped reading the body")
 
 // writeBodyAndReadAnswer writes the large body while it reads the answer, because the service may answer early.
@@ -26,24 +23,24 @@ var errUploadStalled = errors.New("the service has stopped reading the body")
 // deadline, a shutdown or a lost lease ends it, the outcome is Unknown.
 //
 // The upload has to wait only if the unread body exceeds the connection's buffers: a few hundred kB on a Unix socket.
-func (p *post) writeBodyAndReadAnswer(ctx context.Context, conn *conn) (result Result, reusable bool) {
+func (p *post) writeBodyAndReadAnswer(ctx context.Context, conn *conn) (reusable bool) {
 	writeDone := make(chan error, 1)
 	go func() { writeDone <- p.client.protocol.writeBody(conn, p.largeBody) }()
 
-	result, reusable = p.client.protocol.readAnswer(ctx, p, conn)
+	reusable = p.client.protocol.readAnswer(ctx, p, conn)
 
-	if !result.Succeeded() || !p.client.protocol.readsAfterAnswer() {
+	if !p.seen.statesSuccess() || !p.client.protocol.readsAfterAnswer() {
 		conn.interruptWrites()
 		writeErr := <-writeDone
-		return result, reusable && writeErr == nil
+		return reusable && writeErr == nil
 	}
 
 	writeErr := p.awaitUpload(conn, writeDone)
 	if errors.Is(writeErr, os.ErrDeadlineExceeded) {
-		err := p.wrapError(ctx, "while the body was sent, after an early answer", writeErr)
-		return Result{Outcome: Unknown, Status: result.Status, Err: unfinishedError{error: err, hint: slowReaderHint}}, false
+		p.noteStop(uploading, p.seen.Status, p.wrapError(ctx, "while the body was sent, after an early answer", writeErr))
+		return false
 	}
-	return result, reusable && writeErr == nil
+	return reusable && writeErr == nil
 }
 
 // awaitUpload waits for the write of a large body for as long as the service takes more of it, and returns its error.

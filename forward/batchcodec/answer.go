@@ -9,20 +9,15 @@ import (
 	"rabbitonce/forward"
 )
 
-// The Result.Err of a message in a batch may be one of these errors, or wrap it.
 var (
-	// ErrNotListed comes with Unknown, after an answer that would mean done without batches.
-	ErrNotListed = errors.New("the answer lists no outcome for the message")
-	// ErrHalfway comes with Unknown, after a status that fails, rejects or defers.
-	ErrHalfway = errors.New("the batch failed without saying which messages were done")
-	// ErrRefused comes with Defer: nothing was done, and the message should be sent again at once, alone.
-	ErrRefused = errors.New("the service refused the whole batch")
-
-	errContradiction = fmt.Errorf("%w, but contradicts itself", ErrNotListed)
-	errSharedKey     = fmt.Errorf("%w: another message of the batch has the same key", ErrNotListed)
+	errNotListed     = errors.New("the answer lists no outcome for the message")
+	errHalfway       = errors.New("the batch failed without saying which messages were done")
+	errRefused       = errors.New("the service refused the whole batch")
+	errContradiction = fmt.Errorf("%w, but contradicts itself", errNotListed)
+	errSharedKey     = fmt.Errorf("%w: another message of the batch has the same key", errNotListed)
 )
 
-// NotListedRemedy says what to do about ErrNotListed.
+// NotListedRemedy says what to do about forward.WhyNotListed.
 const NotListedRemedy = `with FORWARD_BATCH, the service gets a JSON list, and must answer [{"key":"...","outcome":"done"}] ` +
 	"with each key and nothing else in the body, not even a warning of PHP's display_errors. " +
 	"If a login or maintenance page answers, set FORWARD_HEALTH_PATH and FORWARD_HEALTH_STATUS. " +
@@ -63,15 +58,14 @@ func applyList(body []byte, messages []*forward.Request, results []forward.Resul
 		result := &results[i]
 
 		if listErr != nil {
-			result.Err = fmt.Errorf("%w: %w", ErrNotListed, listErr)
+			result.Err = fmt.Errorf("%w: %w", errNotListed, listErr)
 		} else {
 			list.apply(key, result)
 		}
 
 		// IDs from two sources of DEDUP_ID_FROM can give the same key, and the list cannot tell such messages apart.
 		if earlier, shared := indexByKey[key]; shared {
-			result.Outcome = forward.Unknown
-			result.Err = errSharedKey
+			markNotListed(result, errSharedKey)
 			results[earlier] = *result
 		}
 		indexByKey[key] = i
@@ -86,11 +80,16 @@ func markContradictions(body []byte, messages []*forward.Request, results []forw
 	for i, message := range messages {
 		key := forward.SentKey(message.IdempotencyKey)
 		if list.byKey[key].anyDone {
-			results[i].Outcome = forward.Unknown
-			results[i].RetryAfter = 0
-			results[i].Err = errContradiction
+			markNotListed(&results[i], errContradiction)
 		}
 	}
+}
+
+func markNotListed(result *forward.Result, problem error) {
+	result.Outcome = forward.Unknown
+	result.Why = forward.WhyNotListed
+	result.RetryAfter = 0
+	result.Err = problem
 }
 
 // unlistedResult returns the result of a message that the answer does not list, given the result of the whole batch.
@@ -98,8 +97,7 @@ func unlistedResult(whole forward.Result, batchSize int) forward.Result {
 	result := whole
 
 	if whole.Outcome == forward.Done { // only the list says that a message is done
-		result.Outcome = forward.Unknown
-		result.Err = ErrNotListed
+		markNotListed(&result, errNotListed)
 		return result
 	}
 
@@ -113,7 +111,8 @@ func unlistedResult(whole forward.Result, batchSize int) forward.Result {
 	if isRefusal(&whole) { // the service refused the whole batch, so send this message again at once, alone
 		result.Outcome = forward.Defer
 		result.RetryAfter = time.Millisecond // 0 would mean that no delay was requested
-		result.Err = ErrRefused
+		result.Why = forward.WhyBatchRefused
+		result.Err = errRefused
 		return result
 	}
 
@@ -121,7 +120,8 @@ func unlistedResult(whole forward.Result, batchSize int) forward.Result {
 	result.Outcome = forward.Unknown
 	result.RetryAfter = 0
 	if result.Err == nil {
-		result.Err = ErrHalfway
+		result.Why = forward.WhyHalfway
+		result.Err = errHalfway
 	}
 	return result
 }

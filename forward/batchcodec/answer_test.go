@@ -64,7 +64,7 @@ func TestOnlyTheListSaysWhatWasDone(t *testing.T) {
 		each := split(succeeded(body), messagesOf("a/1", "17"))
 		must.Equal(t, body, want, outcomesOf(each))
 		for _, res := range each {
-			if errors.Is(res.Err, ErrNotListed) != (res.Outcome == forward.Unknown) {
+			if (res.Why == forward.WhyNotListed) != (res.Outcome == forward.Unknown) {
 				t.Errorf("%s: %v comes with the error %v", body, res.Outcome, res.Err)
 			}
 		}

@@ -16,7 +16,7 @@ const byteOrderMark = "\xef\xbb\xbf"
 var (
 	errNoList         = errors.New("it is not a JSON list of objects")
 	errTooLarge       = fmt.Errorf("it has more than %d bytes", forward.MaxBatchAnswer)
-	errInvalidOutcome = fmt.Errorf("%w: its outcome is not done, defer, fail or reject", ErrNotListed)
+	errInvalidOutcome = fmt.Errorf("%w: its outcome is not done, defer, fail or reject", errNotListed)
 )
 
 // outcomeList is the parsed answer to a batch. The zero value lists nothing.
@@ -100,6 +100,7 @@ func (l *outcomeList) apply(key string, result *forward.Result) {
 	switch listed.outcome {
 	case forward.Done:
 		result.Outcome = forward.Done
+		result.Why = forward.WhyNamed
 		result.Err = nil
 		result.Excerpt = nil
 	case forward.Unknown:
@@ -107,6 +108,7 @@ func (l *outcomeList) apply(key string, result *forward.Result) {
 		result.Excerpt = l.entryExcerpt(listed.index)
 	default:
 		result.Outcome = listed.outcome
+		result.Why = forward.WhyNamed
 		result.Err = nil
 		result.Excerpt = l.entryExcerpt(listed.index)
 	}

@@ -24,7 +24,7 @@ type Unlisted struct {
 
 	LacksText bool `json:"lacks_text,omitempty"` // the status is listed, but FORWARD_DONE_TEXT is missing
 
-	// These are set if the answer looks like an error: see forward.FalseSuccess.
+	// These are set if the answer looks like an error: see forward.Why.IsFalseSuccess.
 	Problem string `json:"problem,omitempty"`
 	Remedy  string `json:"remedy,omitempty"`
 }

@@ -8,24 +8,19 @@ import (
 	"rabbitonce/forward/proxies"
 )
 
-// Sign is what makes a success look like an error.
-type Sign uint8
+// Signs are the ways in which a success looks like an error.
+type Signs struct {
+	SourceCode     bool // of PHP
+	FatalError     bool // of PHP
+	LoginRedirect  bool
+	EarlyOutput    bool // PHP may have sent its default status before the script could set another
+	Blank          bool // a 200 has only white space or a byte order mark
+	WebPage        bool
+	ErrorBody      bool // in JSON or XML
+	EmptyFromProxy bool
+}
 
-// The signs. [Answer.Sign] shows what overrides each.
-const (
-	None Sign = iota
-	SourceCode
-	FatalError
-	UnknownAction
-	DoneBesideError
-	EarlyOutput
-	WebPage
-	LoginRedirect
-	ErrorBody
-	EmptyFromProxy
-)
-
-// Answer is a complete answer that its status or Delivery-Action makes a success, with the facts of its request.
+// Answer is a complete answer that its status or Delivery-Action makes a success.
 type Answer struct {
 	Status    int
 	Header    http.Header
@@ -35,54 +30,27 @@ type Answer struct {
 	Stderr    []byte // FastCGI only
 	Fatal     bool   // PHP reported a fatal error outside Body
 	LateError bool   // the JSON that Body begins reports an error further on
-
-	SaysDone      bool // in Delivery-Action
-	UnknownAction bool // Delivery-Action has an unknown word
-	HasDoneText   bool // FORWARD_DONE_TEXT has confirmed the work
-	TrustsAll2xx  bool // FORWARD_STATUS_DONE lists every 2xx
-	IsReply       bool // a caller gets the answer, and an error is a valid reply
-	JobOffered    bool // the request allowed long work
 }
 
-// Sign returns the strongest sign that the answer does not confirm the work, or None.
-func (a *Answer) Sign() Sign {
+// Signs returns all that the answer shows.
+func (a *Answer) Signs() Signs {
 	text := trim(a.Body)
 
-	switch {
-	case a.isSourceCode(text): // the source also contains FORWARD_DONE_TEXT
-		return SourceCode
-	case a.Fatal, a.displaysFatalError():
-		return FatalError
-	case a.UnknownAction:
-		return UnknownAction
-	case a.SaysDone && a.Status/100 == 5:
-		return DoneBesideError
+	signs := Signs{
+		SourceCode:    a.isSourceCode(text),
+		FatalError:    a.Fatal || a.displaysFatalError(),
+		LoginRedirect: a.Status/100 == 3 && IsLoginLocation(string(a.headerValue("Location"))),
+	}
+	if a.Status/100 != 2 { // a success by the user's choice, such as 409 with the framework's error page
+		return signs
 	}
 
-	if a.SaysDone || a.HasDoneText { // only a handler answers like this
-		return None
-	}
-
-	switch {
-	case a.Status/100 == 3 && IsLoginLocation(string(a.headerValue("Location"))):
-		return LoginRedirect
-	case a.Status/100 != 2: // a success by the user's choice, such as 409 with the framework's error page
-		return None
-	case a.hasEarlyOutput(text):
-		return EarlyOutput
-	case isWebPage(text) && a.Status != http.StatusCreated: // no login or maintenance page has that status
-		return WebPage
-	}
-
-	switch {
-	case a.TrustsAll2xx, a.IsReply:
-		return None
-	case isXMLFault(text), isJSONError(text), a.LateError:
-		return ErrorBody
-	case a.isEmptyFromProxy():
-		return EmptyFromProxy
-	}
-	return None
+	signs.EarlyOutput = a.hasEarlyOutput(text)
+	signs.Blank = a.Status == http.StatusOK && len(a.Body) > 0 && len(text) == 0
+	signs.WebPage = isWebPage(text) && a.Status != http.StatusCreated // no login or maintenance page has that status
+	signs.ErrorBody = isXMLFault(text) || isJSONError(text) || a.LateError
+	signs.EmptyFromProxy = a.isEmptyFromProxy()
+	return signs
 }
 
 // loginLocation matches a URL with a word for a login before its query. /authors/ and /blogindex have none.

@@ -2,6 +2,7 @@ package falsesuccess
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -14,9 +15,31 @@ const (
 	envelope    = `<env:Envelope xmlns:env="http://www.w3.org/2003/05/soap-envelope"><env:Body>`
 )
 
+// sign names a field of Signs.
+type sign uint8
+
+// The signs, from the strongest.
+const (
+	none sign = iota
+	sourceCode
+	fatalError
+	loginRedirect
+	earlyOutput
+	webPage
+	errorBody
+	emptyFromProxy
+)
+
+// strongest returns the first sign that an answer shows.
+func strongest(a Answer) sign {
+	s := a.Signs()
+	shown := []bool{s.SourceCode, s.FatalError, s.LoginRedirect, s.EarlyOutput, s.WebPage, s.ErrorBody, s.EmptyFromProxy}
+	return sign(slices.Index(shown, true) + 1)
+}
+
 // bodies are answers with the status 200, by their sign.
-var bodies = map[Sign][]string{
-	None: {
+var bodies = map[sign][]string{
+	none: {
 		"", "\n", "OK", "no error", "1 < 2", "<p>Booked</p>", "<header>Booked</header>", "<b>3</b> rows, see /report.html",
 		warning + "OK",
 		"Fatal error: none on line 3 of the order",
@@ -37,19 +60,19 @@ var bodies = map[Sign][]string{
 		`{"status":"500"}`, `{"statusCode":5000}`, `{"errorType":"x"}`, `{"errorType":null,"errorMessage":null}`,
 		`{"log":"<html><?php <b>Fatal error</b>:  x in y on line 3, headers already sent"}`,
 	},
-	SourceCode: {"<?php book();", "\ufeff\n<?PHP book();", "<? book(); ?>", "<?= book() ?>"},
-	FatalError: {
+	sourceCode: {"<?php book();", "\ufeff\n<?PHP book();", "<? book(); ?>", "<?= book() ?>"},
+	fatalError: {
 		fatalReport, page + fatalReport, `{"id":` + fatalReport,
 		"\nParse error: syntax error in /app/book.php on line 2\n",
 	},
-	EarlyOutput: {lateHeader},
-	WebPage: {
-		page, "\ufeff \n" + page, "<HTML>", "<title>Sign in</title>", "<h1>Moved</h1>", `<form method="post">`,
+	earlyOutput: {lateHeader},
+	webPage: {
+		page, "\ufeff \n" + page, "<HTML>", "<title>sign in</title>", "<h1>Moved</h1>", `<form method="post">`,
 		`<script>location = "/"</script>`, "<!-- cached --> <head>", warning + page,
 		`<?xml version="1.0"?> <html xmlns="http://www.w3.org/1999/xhtml">`,
 		"<html><?php book(); ?></html>",
 	},
-	ErrorBody: {
+	errorBody: {
 		`{"jsonrpc":"2.0","id":1,"error":{"code":-32601}}`,
 		`{"data":{"a":[1,{"b":"}"}]},"errors":[{"message":"x"}]}`,
 		"\ufeff {\n\t\"success\" : false\n}",
@@ -68,7 +91,7 @@ func TestTheSignOfABody(t *testing.T) {
 	for want, all := range bodies {
 		for _, body := range all {
 			answer := Answer{Status: http.StatusOK, Body: []byte(body)}
-			if got := answer.Sign(); got != want {
+			if got := strongest(answer); got != want {
 				t.Errorf("%q has the sign %d, want %d", body, got, want)
 			}
 		}
@@ -90,74 +113,33 @@ func TestTheSignOfStatusAndHeaders(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		answer Answer
-		want   Sign
+		want   sign
 	}{
-		"a file that begins with markup": {rawHeader("<html><?php book(); ?>", lastModified), SourceCode},
-		"a file with an interpreter":     {rawHeader("#!/usr/bin/php\n<?php book();", lastModified), SourceCode},
-		"a fatal error on stderr":        {Answer{Status: 303, Fatal: true}, FatalError},
-		"an unknown action":              {Answer{Status: 204, UnknownAction: true}, UnknownAction},
-		"done beside 500":                {Answer{Status: 500, SaysDone: true}, DoneBesideError},
-		"done beside 409":                {Answer{Status: 409, SaysDone: true}, None},
-		"a listed 409 with a page":       {Answer{Status: 409, Body: []byte(page)}, None},
-		"a page with 202":                {Answer{Status: 202, Body: []byte(page)}, WebPage},
-		"a page with 201":                {Answer{Status: 201, Body: []byte(page)}, None},
-		"an error with 201":              {Answer{Status: 201, Body: []byte(`{"success":false}`)}, ErrorBody},
-		"a late header on stderr":        {Answer{Status: 200, Stderr: []byte(lateHeader)}, EarlyOutput},
-		"a late header after a status":   {Answer{Status: 204, Stderr: []byte(lateHeader)}, None},
-		"a blank line in place of a job": {Answer{Status: 200, Body: []byte("\n"), JobOffered: true}, EarlyOutput},
-		"no body in place of a job":      {Answer{Status: 200, JobOffered: true}, None},
+		"a file that begins with markup": {rawHeader("<html><?php book(); ?>", lastModified), sourceCode},
+		"a file with an interpreter":     {rawHeader("#!/usr/bin/php\n<?php book();", lastModified), sourceCode},
+		"a fatal error on stderr":        {Answer{Status: 303, Fatal: true}, fatalError},
+		"a listed 409 with a page":       {Answer{Status: 409, Body: []byte(page)}, none},
+		"a page with 202":                {Answer{Status: 202, Body: []byte(page)}, webPage},
+		"a page with 201":                {Answer{Status: 201, Body: []byte(page)}, none},
+		"an error with 201":              {Answer{Status: 201, Body: []byte(`{"success":false}`)}, errorBody},
+		"a late header on stderr":        {Answer{Status: 200, Stderr: []byte(lateHeader)}, earlyOutput},
+		"a late header after a status":   {Answer{Status: 204, Stderr: []byte(lateHeader)}, none},
 
-		"a redirect to a login":    {redirect("https://shop/users/sign_in?next=/orders"), LoginRedirect},
-		"a redirect to an author":  {redirect("/authors/7"), None},
-		"a redirect after a login": {redirect("/orders/7?from=login"), None},
+		"a redirect to a login":    {redirect("https://shop/users/sign_in?next=/orders"), loginRedirect},
+		"a redirect to an author":  {redirect("/authors/7"), none},
+		"a redirect after a login": {redirect("/orders/7?from=login"), none},
 
-		"empty from Caddy":      {rawHeader("", "Server: Caddy"), EmptyFromProxy},
-		"empty through Caddy":   {rawHeader("", "Server: Caddy", "Via: 1.1 Caddy"), None},
-		"empty from its PHP":    {rawHeader("", "Server: Caddy", "Content-Type: text/html"), None},
-		"empty from two":        {Answer{Status: 200, Header: http.Header{"Server": {"Caddy", "gunicorn"}}}, None},
-		"empty from nginx":      {rawHeader("", "Server: nginx"), None},
-		"text from Caddy":       {rawHeader("OK", "Server: Caddy"), None},
-		"a longer header name":  {rawHeader("", "Server-Timing: Caddy"), None},
-		"no content from Caddy": {Answer{Status: 204, Header: http.Header{"Server": {"Caddy"}}}, None},
+		"empty from Caddy":      {rawHeader("", "Server: Caddy"), emptyFromProxy},
+		"empty through Caddy":   {rawHeader("", "Server: Caddy", "Via: 1.1 Caddy"), none},
+		"empty from its PHP":    {rawHeader("", "Server: Caddy", "Content-Type: text/html"), none},
+		"empty from two":        {Answer{Status: 200, Header: http.Header{"Server": {"Caddy", "gunicorn"}}}, none},
+		"empty from nginx":      {rawHeader("", "Server: nginx"), none},
+		"text from Caddy":       {rawHeader("OK", "Server: Caddy"), none},
+		"a longer header name":  {rawHeader("", "Server-Timing: Caddy"), none},
+		"no content from Caddy": {Answer{Status: 204, Header: http.Header{"Server": {"Caddy"}}}, none},
 	} {
-		if got := c.answer.Sign(); got != c.want {
+		if got := strongest(c.answer); got != c.want {
 			t.Errorf("%s has the sign %d, want %d", name, got, c.want)
-		}
-	}
-}
-
-func TestWhatOverridesASign(t *testing.T) {
-	answers := map[Sign]Answer{
-		SourceCode:     rawHeader("<?php book();"),
-		FatalError:     rawHeader(fatalReport),
-		UnknownAction:  {Status: 200, UnknownAction: true},
-		EarlyOutput:    rawHeader(lateHeader),
-		WebPage:        rawHeader(page),
-		LoginRedirect:  redirect("/login"),
-		ErrorBody:      rawHeader(`{"ok":false}`),
-		EmptyFromProxy: rawHeader("", "Server: Caddy"),
-	}
-
-	for name, c := range map[string]struct {
-		change  func(*Answer)
-		weakest Sign // that still counts
-	}{
-		"FORWARD_DONE_TEXT":     {func(a *Answer) { a.HasDoneText = true }, UnknownAction},
-		"Delivery-Action: done": {func(a *Answer) { a.SaysDone = true }, UnknownAction},
-		"every 2xx listed":      {func(a *Answer) { a.TrustsAll2xx = true }, LoginRedirect},
-		"a reply":               {func(a *Answer) { a.IsReply = true }, LoginRedirect},
-		"long work":             {func(a *Answer) { a.JobOffered = true }, EmptyFromProxy},
-	} {
-		for sign, answer := range answers {
-			want := sign
-			if sign > c.weakest {
-				want = None
-			}
-
-			c.change(&answer)
-			if got := answer.Sign(); got != want {
-				t.Errorf("with %s, the sign %d becomes %d, want %d", name, sign, got, want)
-			}
 		}
 	}
 }
@@ -167,7 +149,7 @@ func TestAnOrdinarySuccessAllocatesNothing(t *testing.T) {
 		answer := rawHeader(body, "Server: Caddy", "Via: 1.1 Caddy")
 
 		allocations := testing.AllocsPerRun(100, func() {
-			if answer.Sign() != None {
+			if strongest(answer) != none {
 				t.Fatalf("%q has a sign", body)
 			}
 		})

@@ -9,33 +9,23 @@ import (
 	"testing"
 )
 
-// FuzzSign checks that no body breaks the rule, that settings only ever take signs away, and that JSON is read as
-// encoding/json reads it.
+// FuzzSign checks that no body breaks a rule, and that JSON is read as encoding/json reads it.
 func FuzzSign(f *testing.F) {
-	for sign := None; sign <= EmptyFromProxy; sign++ {
-		for _, body := range bodies[sign] {
+	for shown := none; shown <= emptyFromProxy; shown++ {
+		for _, body := range bodies[shown] {
 			f.Add([]byte(body))
 		}
 	}
 
 	f.Fuzz(func(t *testing.T, body []byte) {
 		plain := Answer{Status: http.StatusOK, Body: slices.Clone(body)}
-		sign := plain.Sign()
+		shown := strongest(plain)
 		if !bytes.Equal(plain.Body, body) {
 			t.Fatal("the body has changed")
 		}
 
-		confirmed := Answer{Status: http.StatusOK, Body: body, HasDoneText: true}
-		wantConfirmed := None
-		if sign == SourceCode || sign == FatalError {
-			wantConfirmed = sign
-		}
-		if got := confirmed.Sign(); got != wantConfirmed {
-			t.Fatalf("the sign %d becomes %d with FORWARD_DONE_TEXT", sign, got)
-		}
-
 		before, found := BeforeSourceCode(body)
-		if sign == SourceCode && (!found || len(before) > 0) {
+		if shown == sourceCode && (!found || len(before) > 0) {
 			t.Fatalf("of source code, %q would be shown", before)
 		}
 
@@ -47,17 +37,17 @@ func FuzzSign(f *testing.F) {
 			t.Fatal("JSON is judged differently if it arrives byte by byte")
 		}
 
-		if want, isComparable := signByDecoder(body); isComparable && sign != want {
-			t.Fatalf("the sign is %d, and %d by encoding/json", sign, want)
+		if want, isComparable := signByDecoder(body); isComparable && shown != want {
+			t.Fatalf("the sign is %d, and %d by encoding/json", shown, want)
 		}
 	})
 }
 
 // signByDecoder judges valid JSON with the standard library. The rule goes by spelling, so escaped letters and unusual
 // ways to write zero are not comparable.
-func signByDecoder(body []byte) (sign Sign, isComparable bool) {
+func signByDecoder(body []byte) (shown sign, isComparable bool) {
 	if !json.Valid(body) || bytes.Contains(body, []byte(`\u`)) {
-		return None, false
+		return none, false
 	}
 
 	var list []json.RawMessage
@@ -72,14 +62,14 @@ func signByDecoder(body []byte) (sign Sign, isComparable bool) {
 
 		switch {
 		case !isComparable:
-			return None, false
+			return none, false
 		case isList && !isRPC:
-			return None, true
+			return none, true
 		case isErrorObject(object):
-			return ErrorBody, true
+			return errorBody, true
 		}
 	}
-	return None, true
+	return none, true
 }
 
 // decodeObject returns nil for any other value. A repeated or very long name is not comparable.

@@ -72,8 +72,5 @@ func (a *Answer) hasEarlyOutput(text []byte) bool {
 
 	warning := []byte("headers already sent")
 	isDisplayed := a.mayDisplayError(text) && bytes.Contains(text, warning)
-	// A stray blank line or byte order mark may have sent the headers before the script could accept the job.
-	isBlankInsteadOfJob := a.JobOffered && len(a.Body) > 0 && len(text) == 0
-
-	return isDisplayed || isBlankInsteadOfJob || bytes.Contains(a.Stderr, warning)
+	return isDisplayed || bytes.Contains(a.Stderr, warning)
 }

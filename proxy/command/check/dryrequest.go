@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
@@ -87,7 +86,7 @@ func sendDryRequest(
 	if queue.Forward.Batches() {
 		post = postDryBatch
 	}
-	verdict, result := post(ctx, subject, client, request)
+	verdict, result := post(ctx, subject, client, dryHints(client, &queue.Forward), request)
 
 	verdict = withLoginRemedy(verdict, &queue.Forward, result)
 
@@ -97,9 +96,9 @@ func sendDryRequest(
 		verdict = subject.ok("the dry request was answered %d: a message would succeed", result.Status)
 	}
 
-	if advice := hint.Unfinished(result.Err); advice != "" && result.Outcome == forward.Done {
+	if result.Why == forward.WhyEarlyDoneText {
 		message := fmt.Sprintf("the dry request was answered %d: a message would succeed, but the answer had not ended", result.Status)
-		verdict = subject.warn(message, advice)
+		verdict = subject.warn(message, hint.EarlyDoneText)
 	}
 
 	// The dry request has no URL for reports, so a service that runs jobs is right to turn it down.
@@ -124,16 +123,20 @@ func sendDryRequest(
 	return verdict, result
 }
 
+func dryHints(client *forward.Client, cfg *forward.Config) hint.Setup {
+	return hint.Setup{Target: client.Target(), HasLongWork: cfg.LongWork(), HasBatches: cfg.Batches(), IsDryRequest: true}
+}
+
 // suggestsOutage reports whether the service, or a load balancer in its place, has answered 503 or hung up.
 func suggestsOutage(result forward.Result) bool {
 	unanswered := result.Outcome == forward.Unknown && result.Status == 0
-	hungUp := unanswered && !errors.Is(result.Err, forward.ErrTimeout)
+	hungUp := unanswered && result.Why != forward.WhyTimeout
 	return hungUp || result.Status == http.StatusServiceUnavailable
 }
 
 // postDryRequest sends the dry request as a single message. It returns the finding and the result behind it.
 func postDryRequest(
-	ctx context.Context, subject findingSubject, client *forward.Client, request *forward.Request,
+	ctx context.Context, subject findingSubject, client *forward.Client, setup hint.Setup, request *forward.Request,
 ) (finding, forward.Result) {
 	result := client.Post(ctx, request)
 
@@ -144,7 +147,7 @@ func postDryRequest(
 			"and let the handler answer 503 to a request without the header Delivery-Batch"
 		return subject.fail(message, remedy), result
 	}
-	return judgeDryRequest(subject, client.Target(), result), result
+	return judgeDryRequest(subject, setup, result), result
 }
 
 // describeAnswer returns where a redirect points, or else the start of the body.
@@ -180,7 +183,7 @@ func describeBody(contentType, body string, redact func(string) string) string {
 }
 
 // These patterns match responses that probably do not come from a handler that has done its work. They are looser than
-// the rule behind forward.FalseSuccess, because a warning harms no message.
+// the rules of package forward, because a warning harms no message.
 var (
 	errorText = regexp.MustCompile(`Fatal error|Parse error|Uncaught |Traceback \(most recent call last\)|Stack trace|` +
 		`[Uu]nhandled exception|Internal Server Error|Whitelabel Error Page`)
@@ -221,7 +224,7 @@ const unsentRemedy = "give the sample every field that the settings name. " +
 	"To see how the service refuses a message, use a complete sample with an unknown product or customer"
 
 // judgeDryRequest returns a finding that says what would happen to a real message with this result.
-func judgeDryRequest(subject findingSubject, target string, result forward.Result) finding {
+func judgeDryRequest(subject findingSubject, setup hint.Setup, result forward.Result) finding {
 	if result.Outcome == forward.Reject && result.Status == 0 {
 		return subject.fail("the dry request was not sent, and a message would be dead-lettered: "+output.ErrText(result.Err), unsentRemedy)
 	}
@@ -230,11 +233,10 @@ func judgeDryRequest(subject findingSubject, target string, result forward.Resul
 	if result.Status == 0 {
 		summary = "the dry request got no answer: " + output.ErrText(result.Err)
 	}
-	if falseSuccess := result.FalseSuccess(); falseSuccess != nil {
-		summary += ", but " + falseSuccess.Problem
+	if result.Why.IsFalseSuccess() {
+		summary += ", but " + output.ErrText(result.Err)
 	}
 
-	setup := hint.Setup{Target: target, IsDryRequest: true}
 	remedy := orRateLimit(setup.For(result), result.Status)
 
 	switch result.Outcome {

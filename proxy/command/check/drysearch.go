@@ -151,16 +151,16 @@ func (d drySearch) missingWork() finding {
 
 // uncountedRemedy is for an answer that does not count as a success, although the work was done.
 func (d drySearch) uncountedRemedy(result forward.Result) string {
-	setup := hint.Setup{Target: d.client.Target()}
+	setup := dryHints(d.client, &d.queue.Forward)
 
 	switch {
-	case result.FalseSuccess() != nil:
-		return "make its answer count. " + result.FalseSuccess().Remedy
-	case errors.Is(result.Err, forward.ErrNoDoneText):
+	case result.Why.IsFalseSuccess():
+		return "make its answer count. " + setup.ForFalseSuccess(result.Why)
+	case result.Why == forward.WhyNoDoneText:
 		return "set " + setup.DoneText(result)
-	case errors.Is(result.Err, forward.ErrFailText):
+	case result.Why == forward.WhyFailText:
 		return "set FORWARD_FAIL_TEXT to a text that no success has"
-	case result.Err == nil && result.Status < http.StatusBadRequest, errors.Is(result.Err, forward.ErrFormRedirect):
+	case result.Err == nil && result.Status < http.StatusBadRequest, result.Why == forward.WhyFormRedirect:
 		return "set " + setup.SuccessSettings(result)
 	case result.Outcome == forward.Unknown:
 		return "read in the service's log why it fails after its work"

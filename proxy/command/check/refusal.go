@@ -1,10 +1,8 @@
 package check
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 
 	"rabbitonce/forward"
 	"rabbitonce/proxy/output/remedy"
@@ -12,13 +10,10 @@ import (
 
 const invalidOnPurpose = "change nothing if the sample is invalid on purpose"
 
-// allowForInvalidSample ends the remedy for an answer that may be the refusal which the user wants to see. A remedy that
-// proposes the setting for such refusals stays as it is.
+// allowForInvalidSample ends the remedy for an answer that may be the refusal which the user wants to see.
 func allowForInvalidSample(verdict finding, result forward.Result, client *forward.Client, cfg *forward.Config) finding {
-	proposesSetting := strings.Contains(verdict.Remedy.String(), "FORWARD_STATUS_REJECT=")
-
 	switch {
-	case verdict.Level != levelFail, proposesSetting:
+	case verdict.Level != levelFail:
 	case result.Status == http.StatusForbidden && result.Outcome == forward.Fail:
 		proposal := fmt.Sprintf("But if a valid sample passes, 403 is how the service refuses this one: set FORWARD_STATUS_REJECT=%s, "+
 			"so that such a message becomes a dead letter at once", rejectListWith(result.Status, client, cfg))
@@ -38,7 +33,7 @@ func mayBeRefusal(result forward.Result) bool {
 		return true
 	}
 
-	saysSo := errors.Is(result.Err, forward.ErrFailText) || errors.Is(result.Err, forward.ErrNoDoneText)
+	saysSo := result.Why == forward.WhyFailText || result.Why == forward.WhyNoDoneText
 	return saysSo || result.Outcome == forward.Reject
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"rabbitonce/forward"
+	"rabbitonce/proxy/status/hint"
 )
 
 const exampleToken = "FORWARD_HEADERS='Authorization: Bearer ...'"
@@ -22,8 +23,8 @@ func (o Options) sampleRemedy(result forward.Result, isFirst bool) string {
 	switch {
 	case result.Status/100 == 2 && result.Err == nil:
 		return "let the handler answer a status of FORWARD_STATUS_DONE, and check that --url reaches it"
-	case result.FalseSuccess() != nil:
-		return result.FalseSuccess().Error()
+	case result.Why.IsFalseSuccess():
+		return hint.Setup{}.For(result)
 	case forward.FastCGIHint(result.Err) != "":
 		return forward.FastCGIHint(result.Err)
 	case result.Status == http.StatusUnauthorized, result.Status == http.StatusForbidden:

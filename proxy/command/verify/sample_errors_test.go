@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"errors"
 	"net/http"
 	"strings"
 	"testing"
@@ -27,8 +28,7 @@ func TestRemedyNamesTheOptionsThatTheURLLacks(t *testing.T) {
 }
 
 func TestASampleWhoseAnswerLooksLikeAnErrorGetsItsRemedy(t *testing.T) {
-	page := &forward.FalseSuccess{Problem: "the answer is a web page", Remedy: "Set FORWARD_DONE_TEXT"}
+	page := forward.Result{Status: http.StatusOK, Why: forward.WhyWebPage, Err: errors.New("the answer is a web page")}
 
-	remedy := Options{}.sampleRemedy(forward.Result{Status: http.StatusOK, Err: page}, true)
-	must.Contain(t, remedy, page.Problem, page.Remedy)
+	must.Contain(t, Options{}.sampleRemedy(page, true), "the answer is a web page", "set FORWARD_DONE_TEXT")
 }

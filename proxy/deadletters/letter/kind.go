@@ -49,7 +49,7 @@ func KindOf(dead republish.DeadLetter) Kind {
 	return Kind{
 		Reason:    republish.Shorten(dead.Reason),
 		Status:    Status(dead),
-		Cause:     shortenCause(failure.WithoutAdvice(masked)),
+		Cause:     listedCause(dead, masked),
 		fullCause: masked,
 	}
 }
@@ -62,7 +62,17 @@ func (k Kind) Key() string {
 
 // Cause returns the error that the service's response names, or else the error of the request, shortened for a list.
 func Cause(dead republish.DeadLetter) string {
-	return shortenCause(failure.WithoutAdvice(fullCause(dead)))
+	return listedCause(dead, fullCause(dead))
+}
+
+// listedCause shortens the cause of a dead letter. A response has no advice, and neither has the error of a rejection,
+// which may quote the user's jq program.
+func listedCause(dead republish.DeadLetter, text string) string {
+	mayHaveAdvice := Annotation(dead, "response") == "" && dead.Reason != dedup.ReasonRejected.String()
+	if mayHaveAdvice {
+		text = failure.WithoutAdvice(text)
+	}
+	return shortenCause(text)
 }
 
 // fullCause reduces the service's response, or else the error, to one line.

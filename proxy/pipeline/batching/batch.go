@@ -3,7 +3,6 @@ package batching
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"sync"
@@ -11,7 +10,6 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
-	"rabbitonce/forward/batchcodec"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/pipeline/service"
 )
@@ -169,7 +167,7 @@ func (b *batch) send(abortCtx context.Context, entries []*entry) {
 		h.Limiter.RecordAttempt(entries[index].attempt.ForBrake, representative, began)
 	}
 
-	batchRefused := errors.Is(results[0].Err, batchcodec.ErrRefused) // a refusal is the same for every message
+	batchRefused := results[0].Why == forward.WhyBatchRefused // a refusal is the same for every message
 	if batchRefused {
 		b.logRefusal(representative.Status, len(entries))
 	}
@@ -193,7 +191,7 @@ func (b *batch) logRefusal(status, messages int) {
 // the request, unless its answer lists no message at all. Then it is the first message's result, an unknown outcome.
 func resultForOutages(overall forward.Result, results []forward.Result) forward.Result {
 	for _, result := range results {
-		if !errors.Is(result.Err, batchcodec.ErrNotListed) {
+		if result.Why != forward.WhyNotListed {
 			return overall
 		}
 	}

@@ -3,12 +3,10 @@ package batching
 import (
 	"container/list"
 	"context"
-	"errors"
 	"time"
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
-	"rabbitonce/forward/batchcodec"
 	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/pipeline/delivery"
 	"rabbitonce/proxy/pipeline/message"
@@ -141,7 +139,7 @@ func (e *entry) retryAlone() message.Next {
 
 // recordAnswer records the message's result from the batch, and decides whether a retry may join a batch again.
 func (e *entry) recordAnswer() message.Next {
-	batchRefused := errors.Is(e.result.Err, batchcodec.ErrRefused)
+	batchRefused := e.result.Why == forward.WhyBatchRefused
 	outcome := e.result.Outcome
 	e.attempt.Message.Alone = batchRefused || outcome == forward.Fail || outcome == forward.Unknown
 

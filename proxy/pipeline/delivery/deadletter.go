@@ -8,6 +8,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/broker/republish"
+	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/pipeline/message"
 	"rabbitonce/proxy/pipeline/retry"
 	"rabbitonce/proxy/pipeline/telemetry"
@@ -200,17 +201,19 @@ func (a *Attempt) deadLetterMissingID() message.Next {
 	a.slot.RecordFailure(failure.Failure{Kind: failure.Unsent, Reason: dedup.ReasonMissingID, LikelyIDFrom: likelyFrom})
 	a.releaseSlots()
 
-	explanation := sources.Explain(envelope)
-	if explanation == "" && likelyFrom == "" && len(a.Message.Body) == 0 {
-		explanation = hint.IDForEmptyBody
-	}
-	if explanation == "" {
-		explanation = hint.MissingIDRemedy(likelyFrom)
+	problem := "the message has no ID where DEDUP_ID_FROM looks (" + sources.String() + ")"
+	switch explanation := sources.Explain(envelope); {
+	case explanation != "":
+		problem += ": " + explanation
+	case likelyFrom == "" && len(a.Message.Body) == 0:
+		problem = failure.WithAdvice(problem, output.Capitalize(hint.IDForEmptyBody))
+	default:
+		problem = failure.WithAdvice(problem, output.Capitalize(hint.MissingIDRemedy(likelyFrom)))
 	}
 
 	return d.DeadLetters.Publish(a.DrainCtx, a.Message, message.DeadLetter{
 		Reason:  dedup.ReasonMissingID,
-		Problem: failure.MissingIDError(sources.String(), explanation),
+		Problem: problem,
 	})
 }
 

@@ -1,8 +1,6 @@
 package delivery
 
 import (
-	"errors"
-
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
 )
@@ -15,7 +13,7 @@ func (a *Attempt) decideAnswer(result forward.Result) Decision {
 	record := a.Claim.Record
 	rules := a.rules()
 
-	staysDeferred := errors.Is(result.Err, forward.ErrLateDeferral) && rules.onUnknown.Asks() && age(a.Claim) <= rules.retry.MaxAge
+	staysDeferred := result.IsLateDeferral && rules.onUnknown.Asks() && age(a.Claim) <= rules.retry.MaxAge
 	if !staysDeferred {
 		return decideOutcome(result, record, age(a.Claim), rules)
 	}

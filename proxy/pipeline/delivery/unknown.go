@@ -7,7 +7,7 @@ import (
 
 // A request has no complete answer if it exceeds FORWARD_TIMEOUT, loses its connection or its lease, gets a 502 or 504,
 // or is cut off at shutdown. The service may have done the work, so the outcome is unknown, not failed. So is that of a
-// late error, of a success that looks like an error (forward.FalseSuccess), and by default of a 500. It is logged as a
+// late error, of a success that looks like an error, and by default of a 500. It is logged as a
 // warning, recorded, and counted as an attempt and towards the brake. Then FORWARD_ON_UNKNOWN applies:
 //
 //   - deadletter, the default: dead-letter at once. The record is kept, so no duplicate is POSTed either.
@@ -50,5 +50,5 @@ func decideUnknown(record dedup.Record, tooOld bool, r rules) Decision {
 // wouldAnswerAlike reports whether the policy retry would only fetch the same false success again. That is not so if
 // the health path fails, because the resend then waits until the page in the service's place is gone.
 func (r rules) wouldAnswerAlike(result forward.Result) bool {
-	return r.onUnknown == forward.UnknownRetry && result.FalseSuccess() != nil && r.cause != CauseOtherPage
+	return r.onUnknown == forward.UnknownRetry && result.Why.IsFalseSuccess() && r.cause != CauseOtherPage
 }

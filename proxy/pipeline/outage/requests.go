@@ -89,7 +89,7 @@ func (w *Watch) noteSignOfLife() {
 // Explain returns the likely cause of the answer to a request that started at began. If an outage could explain the
 // answer, it probes the service.
 //
-// The cause does not change the outcome from forward/answer_meaning_body.go. After a 503, package delivery acts on both:
+// The cause does not change the outcome from forward/answer_rules.go. After a 503, package delivery acts on both:
 //   - Defer: the message is retried after Retry-After or RETRY_BACKOFF, and dead-lettered only after RETRY_MAX_AGE. It
 //     uses up no attempt, and the brake ignores it.
 //   - Unknown: it counts as an attempt and towards the brake, and FORWARD_ON_UNKNOWN applies, as after a timeout.

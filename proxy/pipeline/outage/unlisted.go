@@ -2,14 +2,13 @@ package outage
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"rabbitonce/forward"
-	"rabbitonce/forward/batchcodec"
 	"rabbitonce/forward/proxyprobe"
 	"rabbitonce/proxy/pipeline/delivery"
 	"rabbitonce/proxy/status"
+	"rabbitonce/proxy/status/hint"
 )
 
 // unlistedShownFor is how long the status page shows an unlisted 2xx.
@@ -19,13 +18,13 @@ const unlistedShownFor = 15 * time.Minute
 // list of outcomes, or a success that lacks FORWARD_DONE_TEXT or looks like an error. Login and maintenance pages answer
 // like that.
 func confirmsNothing(result forward.Result) bool {
-	lacksList := result.Status/100 == 2 && errors.Is(result.Err, batchcodec.ErrNotListed)
-	return result.IsUnlisted2xx() || lacksList || lacksProof(result)
+	lacksList := result.Status/100 == 2 && result.Why == forward.WhyNotListed
+	return result.Why == forward.WhyUnlisted2xx || lacksList || lacksProof(result)
 }
 
 // lacksProof reports whether the status of an answer means success, but the rest of it does not.
 func lacksProof(result forward.Result) bool {
-	return errors.Is(result.Err, forward.ErrNoDoneText) || result.FalseSuccess() != nil
+	return result.Why == forward.WhyNoDoneText || result.Why.IsFalseSuccess()
 }
 
 // explainUnlisted returns the cause of a 2xx that confirms nothing. If the health path fails, something other than the
@@ -57,11 +56,11 @@ func (w *Watch) noteUnlisted(result forward.Result) {
 		Done:        w.Cfg.StatusDone.String(),
 		Since:       now,
 		Last:        now,
-		LacksText:   errors.Is(result.Err, forward.ErrNoDoneText),
+		LacksText:   result.Why == forward.WhyNoDoneText,
 	}
-	if falseSuccess := result.FalseSuccess(); falseSuccess != nil {
-		latest.Problem = falseSuccess.Problem
-		latest.Remedy = falseSuccess.Remedy
+	if result.Why.IsFalseSuccess() {
+		latest.Problem = result.Err.Error()
+		latest.Remedy = hint.NewSetup(w.Cfg, "").ForFalseSuccess(result.Why)
 	}
 
 	w.mu.Lock()

@@ -1,12 +1,9 @@
 package hint
 
 import (
-	"errors"
 	"net/http"
 
 	"rabbitonce/forward"
-	"rabbitonce/proxy/output"
-	"rabbitonce/proxy/status/failure"
 )
 
 // The hints in this file are for errors that count as unknown, because they can follow saved work.
@@ -19,23 +16,6 @@ const (
 
 	releaseBrake = "If bad messages make the brake hold good ones, run resume --release-brake"
 )
-
-// ForDeadLetter returns the error of a request for its dead letter, which is where a team first meets a doubted error. So
-// the text goes on to say how to get fewer of them. It fits into the 512 bytes of a dead letter's header.
-func (s Setup) ForDeadLetter(result forward.Result) string {
-	problem := output.ErrText(result.Err)
-
-	switch {
-	case errors.Is(result.Err, forward.ErrServerError):
-		return failure.WithAdvice(problem, s.forServerError(result.Status)+". "+releaseBrake)
-	case errors.Is(result.Err, forward.ErrFormRedirect):
-		return failure.WithAdvice(problem, s.forDoubtedRedirect(result))
-	case errors.Is(result.Err, forward.ErrLateError):
-		return failure.WithAdvice(problem, s.forDatabaseOutage())
-	default:
-		return problem
-	}
-}
 
 // forServerError says how to get fewer unknown outcomes from a status, as sentences without the last period.
 func (s Setup) forServerError(status int) string {

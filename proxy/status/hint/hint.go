@@ -1,12 +1,11 @@
 // Package hint names the likely cause of a failed request, and the setting to check. A hint leads with the likeliest
 // remedy, and leaves out those that the settings or the answer rule out.
 //
-// table.go has the hints for the brake's notice and for check, and unknown.go those that prevent unknown outcomes.
+// table.go has the hints for the brake's notice and for check, reason.go the remedies that dead letters carry too, and
+// unknown.go those that prevent unknown outcomes.
 package hint
 
 import (
-	"cmp"
-	"errors"
 	"net/http"
 	"time"
 
@@ -18,6 +17,8 @@ type Setup struct {
 	Target        string // FORWARD_URL, without secrets
 	HasHealthPath bool
 	HasLogin      bool
+	HasLongWork   bool
+	HasBatches    bool
 	HasWorked     bool // a message has succeeded with these settings
 	HasSpokenHTTP bool // the port has answered in HTTP
 	IsDryRequest  bool // check has sent the request, with a sample
@@ -40,6 +41,8 @@ func NewSetup(cfg *forward.Config, target string) Setup {
 		Target:              target,
 		HasHealthPath:       cfg.HealthPath != "",
 		HasLogin:            cfg.Login != nil,
+		HasLongWork:         cfg.LongWork(),
+		HasBatches:          cfg.Batches(),
 		Retry500:            settingThatRetries500(cfg),
 		IsDoubtfulRejection: cfg.IsDoubtfulRejection,
 		Timeout:             cfg.Timeout,
@@ -48,10 +51,7 @@ func NewSetup(cfg *forward.Config, target string) Setup {
 
 // For returns the hint for a request that was sent and failed.
 func (s Setup) For(result forward.Result) string {
-	hint := s.ofError(result)
-	if hint == "" {
-		hint = first(s.table(result))
-	}
+	hint := first(s.table(result))
 
 	switch {
 	case s.IsDoubtfulRejection != nil && s.IsDoubtfulRejection(result):
@@ -63,32 +63,4 @@ func (s Setup) For(result forward.Result) string {
 	default:
 		return hint
 	}
-}
-
-// ofError returns the hint that the error of a request brings with it, or "".
-func (s Setup) ofError(result forward.Result) string {
-	falseSuccess := result.FalseSuccess()
-
-	switch {
-	case falseSuccess == nil:
-		return cmp.Or(forward.FastCGIHint(result.Err), Unfinished(result.Err))
-	case s.IsDryRequest: // check has named the problem
-		return lookInService + falseSuccess.Remedy
-	default:
-		return falseSuccess.Error()
-	}
-}
-
-// unfinishedError is the error of a success whose answer or upload has not ended.
-type unfinishedError interface {
-	error
-	UnfinishedHint() string
-}
-
-// Unfinished returns the hint for a success that does not count because its exchange has not ended, or else "".
-func Unfinished(err error) string {
-	if unfinished, ok := errors.AsType[unfinishedError](err); ok {
-		return unfinished.UnfinishedHint()
-	}
-	return ""
 }

@@ -1,7 +1,8 @@
 package hint
 
 import (
-	"io"
+	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -17,13 +18,15 @@ func TestAHintLeavesOutWhatIsRuledOut(t *testing.T) {
 	worked := Setup{HasWorked: true}
 	probed := Setup{HasHealthPath: true}
 	dry := Setup{IsDryRequest: true}
-	unoffered := forward.Result{Outcome: forward.Unknown, Status: 202, Err: forward.ErrNotOffered}
-	failedByText := forward.Result{Outcome: forward.Unknown, Status: 500, Err: forward.ErrFailText}
+	unoffered := forward.Result{Outcome: forward.Unknown, Status: 202, Why: forward.WhyNotOffered}
+	failedByText := forward.Result{Outcome: forward.Unknown, Status: 200, Why: forward.WhyFailText}
 
 	redirect := func(location string) forward.Result { return forward.Result{Status: 307, Location: location} }
 	answer := func(status int, page string) forward.Result {
 		return forward.Result{Status: status, Excerpt: []byte(page)}
 	}
+
+	unlisted200 := forward.Result{Status: 200, Why: forward.WhyUnlisted2xx}
 
 	for name, c := range map[string]struct {
 		setup       Setup
@@ -43,11 +46,11 @@ func TestAHintLeavesOutWhatIsRuledOut(t *testing.T) {
 		"a framework's 404":      {fresh, answer(404, "Cannot POST /orders"), "FORWARD_URL", "Traefik"},
 		"a deleted customer":     {worked, answer(410, "customer deleted"), "no longer exists", "does not know the path"},
 		"502 with a health path": {probed, answer(502, ""), "proxy's timeout", "FORWARD_HEALTH_PATH"},
-		"200 with a health path": {probed, answer(200, ""), "FORWARD_STATUS_DONE", "FORWARD_HEALTH_PATH"},
-		"200 without one":        {fresh, answer(200, ""), "FORWARD_HEALTH_PATH", "PHP"},
+		"200 with a health path": {probed, unlisted200, "FORWARD_STATUS_DONE", "FORWARD_HEALTH_PATH"},
+		"200 without one":        {fresh, unlisted200, "FORWARD_HEALTH_PATH", "PHP"},
 		"500 with a health path": {probed, answer(500, ""), "the health path must check the database", "FORWARD_HEALTH_PATH"},
 		"500 without one":        {fresh, answer(500, ""), "FORWARD_HEALTH_PATH to a path that checks the database", "must check"},
-		"a crash":                {worked, forward.Result{Err: io.EOF}, "crash", "https://"},
+		"a crash":                {worked, forward.Result{Why: forward.WhyBroken}, "crash", "https://"},
 		"a dry request's 401":    {dry, answer(401, ""), "requires credentials", "FORWARD_STATUS_"},
 		"a dry request's 429":    {dry, forward.Result{Outcome: forward.Defer, Status: 429}, "wait until", "FORWARD_CONCURRENCY"},
 		"a dry request's job":    {dry, unoffered, "set FORWARD_WORK_MAX", "the service fails"},
@@ -83,10 +86,26 @@ func TestARateLimitOrHTTPSRulesOutTheUsualHint(t *testing.T) {
 
 	for want, result := range map[string]forward.Result{
 		"FORWARD_RATE":          {Outcome: forward.Defer, Status: 403, RetryAfter: time.Minute},
-		"FORWARD_TLS_CERT_FILE": {Err: io.ErrUnexpectedEOF},
+		"FORWARD_TLS_CERT_FILE": {Why: forward.WhyBroken},
 	} {
 		if got := setup.For(result); !strings.Contains(got, want) {
 			t.Errorf("%q lacks %s", got, want)
+		}
+	}
+}
+
+func TestEveryFalseSuccessHasARemedyThatFitsIntoADeadLetter(t *testing.T) {
+	const maxErrorHeader = 512
+	longestProblem := errors.New("the script's output came before its headers, so its status may be lost")
+
+	for why := range forward.WhyBatchRefused {
+		for _, setup := range []Setup{{}, {HasLongWork: true}} {
+			must.Equal(t, fmt.Sprint("reason ", why, " has a remedy"), why.IsFalseSuccess(), setup.ForFalseSuccess(why) != "")
+
+			stored := setup.ForDeadLetter(forward.Result{Why: why, Err: longestProblem})
+			if len(stored) > maxErrorHeader {
+				t.Errorf("%q has %d bytes", stored, len(stored))
+			}
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"rabbitonce/forward/batchcodec"
 	"rabbitonce/forward/proxyprobe"
 	"rabbitonce/proxy/body/jq"
+	"rabbitonce/proxy/output"
 )
 
 // row is a sentence, and whether the sign that calls for it is there.
@@ -43,44 +44,49 @@ var (
 
 // table returns the hints for a failed request, in order of precedence.
 func (s Setup) table(result forward.Result) []row {
-	is := func(err error) bool { return errors.Is(result.Err, err) }
+	is := func(reasons ...forward.Why) bool { return slices.Contains(reasons, result.Why) }
 	status := func(statuses ...int) bool { return slices.Contains(statuses, result.Status) }
 
 	isDry := s.IsDryRequest
-	isUnlisted := result.IsUnlisted2xx()
+	isUnlisted := is(forward.WhyUnlisted2xx)
 	hasByteOrderMark := bytes.HasPrefix(result.Excerpt, []byte("\ufeff"))
-	failedItself := result.Status >= 500 && !status(502, 504) || is(forward.ErrServerError)
-	isJudgedByText := is(forward.ErrNoDoneText) || is(forward.ErrFailText)
-	connectionBroke := status(0) && result.Err != nil && !is(forward.ErrTimeout)
+	failedItself := result.Status >= 500 && !status(502, 504) || is(forward.WhyServerError)
+	falseSuccess := s.ForFalseSuccess(result.Why)
+	connectionBroke := status(0) && is(forward.WhyBroken, forward.WhyIncomplete)
 	mayBeTraefik := string(result.Excerpt) == "404 page not found\n"
 	isDenied := status(401, 403)
 	isRejected := status(400, 422) || result.Outcome == forward.Reject
 
 	return []row{
-		{is(forward.ErrNotOffered), "the service accepts jobs that it cannot report on: " +
+		{falseSuccess != "" && isDry, lookInService + falseSuccess}, // check has named the problem
+		{falseSuccess != "", output.ErrText(result.Err) + ". " + falseSuccess},
+		{forward.FastCGIHint(result.Err) != "", forward.FastCGIHint(result.Err)},
+		{is(forward.WhyUnfinishedAnswer), s.forUnfinishedAnswer()},
+		{is(forward.WhyUnfinishedUpload), slowReader},
+		{is(forward.WhyNotOffered), "the service accepts jobs that it cannot report on: " +
 			"set FORWARD_WORK_MAX, and have it answer 503 without Delivery-Report"},
 		{s.HasLogin && WithLogin(result) != "", WithLogin(result)},
-		{is(jq.ErrTooSlow), "no request is sent, because " + jq.ErrTooSlow.Error()},
+		{errors.Is(result.Err, jq.ErrTooSlow), "no request is sent, because " + jq.ErrTooSlow.Error()},
 
 		// Errors that can follow saved work.
-		{isDry && failedItself && result.Outcome == forward.Unknown && !isJudgedByText, readLog},
-		{is(forward.ErrLateError), lateError + ". " + s.forDatabaseOutage()},
-		{is(forward.ErrStock500), stock500},
-		{is(forward.ErrServerError), forward.ErrServerError.Error() + ". " + s.forServerError(result.Status)},
+		{isDry && failedItself && result.Outcome == forward.Unknown, readLog},
+		{is(forward.WhyLate), lateError + ". " + s.forDatabaseOutage()},
+		{is(forward.WhyStock500), stock500},
+		{is(forward.WhyServerError), output.ErrText(result.Err) + ". " + s.forServerError(result.Status)},
 
 		// Successes that do not count.
-		{is(batchcodec.ErrNotListed), batchcodec.NotListedRemedy},
+		{is(forward.WhyNotListed), batchcodec.NotListedRemedy},
 		{isUnlisted && isDry && hasByteOrderMark, ByteOrderMark},
 		{isUnlisted && isDry, lookInService + Unlisted(result.Status)},
 		{isUnlisted && s.HasHealthPath, unlisted + Unlisted(result.Status)},
 		{isUnlisted, unlisted + Unlisted(result.Status) +
 			". If a login or maintenance page answers, set FORWARD_HEALTH_PATH and FORWARD_HEALTH_STATUS"},
-		{is(forward.ErrNoDoneText), "the answer lacks FORWARD_DONE_TEXT. " + NoDoneText},
-		{is(forward.ErrFailText), "the service's responses contain FORWARD_FAIL_TEXT: look at its log"},
+		{is(forward.WhyNoDoneText), "the answer lacks FORWARD_DONE_TEXT. " + NoDoneText},
+		{is(forward.WhyFailText), "the service's responses contain FORWARD_FAIL_TEXT: look at its log"},
 
 		// No answer of the service.
-		{is(forward.ErrAmbiguous503), s.forGatewayError()},
-		{is(forward.ErrNotHTTP), "the response is not HTTP: check the port of FORWARD_URL, and use https:// if that port requires TLS"},
+		{is(forward.WhyAmbiguous503), s.forGatewayError()},
+		{is(forward.WhyNotHTTP), "the response is not HTTP: check the port of FORWARD_URL, and use https:// if that port requires TLS"},
 		{connectionBroke && (s.HasWorked || s.HasSpokenHTTP), broken + " for a crash"},
 		{connectionBroke && strings.HasPrefix(s.Target, "https://"), broken +
 			", and FORWARD_TLS_CERT_FILE if it requires a client certificate"},

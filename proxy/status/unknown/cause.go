@@ -55,7 +55,7 @@ func CauseOf(result forward.Result) Cause {
 		return LostLease
 	case errors.Is(result.Err, forward.ErrTimeout):
 		return Timeout
-	case errors.Is(result.Err, forward.ErrServerError) && result.Status == http.StatusInternalServerError:
+	case result.Why == forward.WhyServerError && result.Status == http.StatusInternalServerError:
 		return Status500
 	case !connectionBroke && !proxyAnswered:
 		return Answer

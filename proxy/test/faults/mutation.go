@@ -37,23 +37,20 @@ func mutations() []mutation {
 		{
 			name: "done on timeout",
 			edits: []edit{{
-				"forward/answer.go", `return Result{Outcome: Unknown, Err: err}, false`,
-				`return Result{Outcome: Done, Err: err}, false`,
+				"forward/answer_rules.go", "\t{WhyTimeout, failedWith(",
+				"\t{WhyTimeout, stoppedAt(awaitingAnswer), gives(Done), nil},\n\t{WhyTimeout, failedWith(",
 			}},
 			kinds: []string{service}, rules: []check.Rule{check.Lost},
 		},
 		{
-			name: "any 2xx accepted",
-			edits: []edit{{
-				"forward/answer_meaning.go", "func (c *Config) OutcomeOf(status int) Outcome {\n",
-				"func (c *Config) OutcomeOf(status int) Outcome {\n\tif status/100 == 2 {\n\t\treturn Done\n\t}\n",
-			}},
+			name:  "any 2xx accepted",
+			edits: []edit{{"forward/answer_rules.go", "isUnlisted2xx, gives(Unknown)", "isUnlisted2xx, gives(Done)"}},
 			kinds: []string{strangerFault},
 			rules: []check.Rule{check.Lost},
 		},
 		{
 			name:  "false success accepted",
-			edits: []edit{{"forward/answer_falsesuccess.go", "return answer.Sign()", "return falsesuccess.None"}},
+			edits: []edit{{"forward/answer_rules.go", "believed(isUninspected)", "believed(always)"}},
 			kinds: []string{strangerFault}, rules: []check.Rule{check.Lost},
 		},
 		{
@@ -87,7 +84,7 @@ func mutations() []mutation {
 		{
 			name: "replay allowed",
 			edits: []edit{{
-				"forward/post.go", "retry = !began && reused &&", "retry = (!began || result.Outcome == Unknown) && reused &&",
+				"forward/post.go", "retry = !began && reused &&", "retry = (!began || p.seen.Outcome == Unknown) && reused &&",
 			}},
 			kinds: []string{service, "service network replies lost"}, rules: []check.Rule{check.AttemptRepeated},
 		},

@@ -2,7 +2,6 @@ package forward
 
 import (
 	"compress/gzip"
-	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -46,7 +45,7 @@ func TestA503ThatCanFollowACrashIsUnknown(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := client.Post(t.Context(), &Request{Attempt: 1})
-		if got.Outcome != c.want || errors.Is(got.Err, ErrAmbiguous503) != (c.want == Unknown) || got.RetryAfter != 0 {
+		if got.Outcome != c.want || (got.Why == WhyAmbiguous503) != (c.want == Unknown) || got.RetryAfter != 0 {
 			t.Errorf("%s: %+v, want %v", name, got, c.want)
 		}
 		client.Close()

@@ -1,10 +1,10 @@
 package forward
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -54,67 +54,67 @@ func TestAMessageIsSentAgainOnlyIfTheServiceCannotHaveHandledItOrAsksForIt(t *te
 		status       int
 		header, body string
 
-		want  Outcome
-		cause error
+		want Outcome
+		why  Why // if it is not the status or Delivery-Action
 	}{
-		"a prompt 500":                 {status: 500, want: Unknown, cause: ErrServerError},
-		"a prompt 408":                 {status: 408, want: Unknown, cause: ErrServerError},
-		"a prompt 502":                 {status: 502, want: Unknown},
+		"a prompt 500":                 {status: 500, want: Unknown, why: WhyServerError},
+		"a prompt 408":                 {status: 408, want: Unknown, why: WhyServerError},
+		"a prompt 502":                 {status: 502, want: Unknown, why: WhyGateway},
 		"a listed 500":                 {change: listed, status: 500, want: Fail},
 		"a late listed 500":            {change: listed, after: 30 * time.Second, status: 500, want: Fail},
 		"a 500 that is named":          {status: 500, header: "Delivery-Action: fail\r\n", want: Fail},
 		"a 500 under retry":            {change: policy(UnknownRetry), status: 500, want: Fail},
 		"a prompt 500 with a table":    {change: policy(UnknownTable), after: 10*time.Second + almost, status: 500, want: Fail},
-		"a late 500 with a table":      {change: policy(UnknownTable), after: 10 * time.Second, status: 500, want: Unknown, cause: ErrLateError},
+		"a late 500 with a table":      {change: policy(UnknownTable), after: 10 * time.Second, status: 500, want: Unknown, why: WhyLate},
 		"a 500 with long work":         {change: longWork, status: 500, want: Fail},
 		"a prompt 404":                 {after: 10*time.Second + almost, status: 404, want: Fail},
-		"a late 404":                   {after: 10 * time.Second, status: 404, want: Unknown, cause: ErrLateError},
+		"a late 404":                   {after: 10 * time.Second, status: 404, want: Unknown, why: WhyLate},
 		"a 409":                        {status: 409, want: Reject},
 		"a 409 with Retry-After":       {status: 409, header: "Retry-After: 5\r\n", want: Defer},
 		"the same with other lists":    {change: listed, status: 409, header: "Retry-After: 5\r\n", want: Defer},
 		"a 409 with long work":         {change: longWork, status: 409, want: Defer},
 		"a prompt 429":                 {after: 10*time.Second + almost, status: 429, want: Defer},
-		"a late 429":                   {after: 10 * time.Second, status: 429, want: Unknown, cause: ErrLateDeferral},
+		"a late 429":                   {after: 10 * time.Second, status: 429, want: Unknown, why: WhyLate},
 		"a prompt 503":                 {after: 2*time.Second + almost, status: 503, want: Defer},
-		"a late 503":                   {after: 2 * time.Second, status: 503, want: Unknown, cause: ErrLateDeferral},
+		"a late 503":                   {after: 2 * time.Second, status: 503, want: Unknown, why: WhyLate},
 		"a 503 with Retry-After":       {after: 9 * time.Second, status: 503, header: "Retry-After: 5\r\n", want: Defer},
-		"a late 503 with Retry-After":  {after: 12 * time.Second, status: 503, header: "Retry-After: 5\r\n", want: Unknown, cause: ErrLateError},
+		"a late 503 with Retry-After":  {after: 12 * time.Second, status: 503, header: "Retry-After: 5\r\n", want: Unknown, why: WhyLate},
 		"a proxy without a backend":    {after: 30 * time.Second, status: 503, body: haproxy, want: Defer},
 		"Envoy, not connected":         {after: 5 * time.Second, status: 503, body: "no healthy upstream", want: Defer},
 		"a prompt 503 of nginx":        {status: 503, body: nginx503, want: Defer},
-		"nginx's 503 for a timeout":    {after: 30 * time.Second, status: 503, body: nginx503, want: Unknown, cause: ErrLateDeferral},
-		"a form's 303":                 {status: 303, header: toOrder, want: Unknown, cause: ErrFormRedirect},
-		"a form's 302":                 {status: 302, header: toOrder, want: Unknown, cause: ErrFormRedirect},
-		"a redirect to a login":        {status: 302, header: toLogin, want: Unknown, cause: ErrFormRedirect},
+		"nginx's 503 for a timeout":    {after: 30 * time.Second, status: 503, body: nginx503, want: Unknown, why: WhyLate},
+		"a form's 303":                 {status: 303, header: toOrder, want: Unknown, why: WhyFormRedirect},
+		"a form's 302":                 {status: 302, header: toOrder, want: Unknown, why: WhyFormRedirect},
+		"a redirect to a login":        {status: 302, header: toLogin, want: Unknown, why: WhyFormRedirect},
 		"the same with a table":        {change: policy(UnknownTable), status: 302, header: toLogin, want: Fail},
-		"a form's 302 with a table":    {change: policy(UnknownTable), status: 302, header: toOrder, want: Unknown, cause: ErrFormRedirect},
+		"a form's 302 with a table":    {change: policy(UnknownTable), status: 302, header: toOrder, want: Unknown, why: WhyFormRedirect},
 		"a redirect of the request":    {status: 308, header: toOrder, want: Fail},
-		"a 302 that is no success":     {change: failText, status: 302, header: toOrder, want: Unknown, cause: ErrFormRedirect},
+		"a 302 that is no success":     {change: failText, status: 302, header: toOrder, want: Unknown, why: WhyFormRedirect},
 		"a 302 under retry":            {change: policy(UnknownRetry), status: 302, header: toOrder, want: Fail},
 		"a late rejection":             {after: 30 * time.Second, status: 422, want: Reject},
 		"a prompt 400":                 {after: 10*time.Second + almost, status: 400, want: Reject},
-		"a late 400":                   {after: 10 * time.Second, status: 400, want: Unknown, cause: ErrLateError},
+		"a late 400":                   {after: 10 * time.Second, status: 400, want: Unknown, why: WhyLate},
 		"a late 400 that is named":     {after: 30 * time.Second, status: 400, header: "Delivery-Action: reject\r\n", want: Reject},
 		"a late 400 with a lookup":     {change: lookup, after: 30 * time.Second, status: 400, want: Reject},
 		"a late success":               {after: 30 * time.Second, status: 200, want: Done},
 		"a late Delivery-Action":       {after: 30 * time.Second, status: 503, header: "Delivery-Action: defer\r\n", want: Defer},
-		"a web server's 500":           {status: 500, body: apache500, want: Unknown, cause: ErrStock500},
+		"a web server's 500":           {status: 500, body: apache500, want: Unknown, why: WhyStock500},
 		"the same, named by a header":  {status: 500, header: "Delivery-Action: fail\r\n", body: apache500, want: Fail},
-		"the same, listed":             {change: listed, status: 500, body: apache500, want: Unknown, cause: ErrStock500},
-		"the same, with long work":     {change: longWork, status: 500, body: apache500, want: Unknown, cause: ErrStock500},
+		"the same, listed":             {change: listed, status: 500, body: apache500, want: Unknown, why: WhyStock500},
+		"the same, with long work":     {change: longWork, status: 500, body: apache500, want: Unknown, why: WhyStock500},
 		"the same, listed, a table":    {change: listedWithTable, status: 500, body: apache500, want: Fail},
 		"the same, under retry":        {change: policy(UnknownRetry), status: 500, body: apache500, want: Fail},
 		"a late listed 503":            {change: listed, after: 30 * time.Second, status: 503, want: Defer},
 		"a late 503 under retry":       {change: policy(UnknownRetry), after: 30 * time.Second, status: 503, want: Defer},
-		"a late 503 with a table":      {change: policy(UnknownTable), after: 5 * time.Second, status: 503, want: Unknown, cause: ErrLateError},
-		"a prompt fail text":           {change: failText, status: 200, body: "sorry", want: Fail, cause: ErrFailText},
-		"a late fail text":             {change: failText, after: time.Minute / 2, status: 200, body: "sorry", want: Unknown, cause: ErrFailText},
-		"a prompt 500 with a lookup":   {change: lookup, status: 500, want: Unknown, cause: ErrServerError},
-		"a prompt 500 with a search":   {change: search, status: 500, want: Unknown, cause: ErrServerError},
-		"a prompt 520 with a search":   {change: search, status: 520, want: Unknown, cause: ErrServerError},
+		"a late 503 with a table":      {change: policy(UnknownTable), after: 5 * time.Second, status: 503, want: Unknown, why: WhyLate},
+		"a prompt fail text":           {change: failText, status: 200, body: "sorry", want: Fail, why: WhyFailText},
+		"a late fail text":             {change: failText, after: time.Minute / 2, status: 200, body: "sorry", want: Unknown, why: WhyLate},
+		"a prompt 500 with a lookup":   {change: lookup, status: 500, want: Unknown, why: WhyServerError},
+		"a prompt 500 with a search":   {change: search, status: 500, want: Unknown, why: WhyServerError},
+		"a prompt 520 with a search":   {change: search, status: 520, want: Unknown, why: WhyServerError},
 		"a prompt 503 with a search":   {change: search, status: 503, want: Defer},
 		"a listed 500 with a search":   {change: listedWithSearch, status: 500, want: Fail},
-		"a slow listed 503, searching": {change: listedWithSearch, after: 10 * time.Second, status: 503, want: Unknown, cause: ErrLateDeferral},
+		"a slow listed 503, searching": {change: listedWithSearch, after: 10 * time.Second, status: 503, want: Unknown, why: WhyLate},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -133,9 +133,15 @@ func TestAMessageIsSentAgainOnlyIfTheServiceCannotHaveHandledItOrAsksForIt(t *te
 				result := client.Post(t.Context(), &Request{Attempt: 1})
 
 				wantEqual(t, "outcome", c.want, result.Outcome)
-				if !errors.Is(result.Err, c.cause) {
-					t.Errorf("the error is %v, want %v", result.Err, c.cause)
+				why := result.Why
+				if slices.Contains([]Why{WhyStatus, WhyListed, WhyNamed, WhyRetryAfter}, why) {
+					why = 0
 				}
+				wantEqual(t, "the reason", c.why, why)
+				wantEqual(t, "has an error", why != 0 && why != WhyGateway, result.Err != nil)
+
+				isDeferral := c.status == http.StatusTooManyRequests || c.status == http.StatusServiceUnavailable
+				wantEqual(t, "is a late deferral", why == WhyLate && isDeferral, result.IsLateDeferral)
 			})
 		})
 	}

@@ -1,0 +1,101 @@
+package hint
+
+import (
+	"rabbitonce/forward"
+	"rabbitonce/proxy/output"
+	"rabbitonce/proxy/status/failure"
+)
+
+// ForDeadLetter returns the error of a request for its dead letter, which is where a team first meets an unknown outcome.
+// So the text goes on to say how to get fewer of them. It fits into the 512 bytes of a dead letter's header.
+func (s Setup) ForDeadLetter(result forward.Result) string {
+	problem := output.ErrText(result.Err)
+
+	advice := s.ForFalseSuccess(result.Why)
+	switch result.Why {
+	case forward.WhyServerError:
+		advice = s.forServerError(result.Status) + ". " + releaseBrake
+	case forward.WhyFormRedirect:
+		advice = s.forDoubtedRedirect(result)
+	case forward.WhyLate:
+		advice = s.forDatabaseOutage()
+	}
+
+	if advice == "" {
+		return problem
+	}
+	return failure.WithAdvice(problem, advice)
+}
+
+// ForFalseSuccess returns the remedy for a success that looks like an error, as sentences without the last period. For any
+// other reason it returns "". No remedy lets an error count as done, or repeats work that may be done.
+func (s Setup) ForFalseSuccess(why forward.Why) string {
+	const (
+		textInBody     = "a text that only a success has, " + doneTextPlace
+		textInLocation = "a part of the Location that only a success has"
+	)
+
+	switch why {
+	case forward.WhySourceCode:
+		return "Make the web server run the script, and begin the script with the long form of PHP's opening tag"
+	case forward.WhyFatalError:
+		return "Look at PHP's log, and repair the error. It may have come before or after the work was saved"
+	case forward.WhyUnknownAction:
+		return "Let the handler send defer, fail, reject or accepted, and no such header with a success"
+	case forward.WhyDoneBesideError:
+		return "Look at the service's log. Remove that header, which survives an exception, and answer 204 after the commit"
+	case forward.WhyEarlyOutput:
+		return "Remove any blank line or byte order mark before PHP's opening tag, and turn on output_buffering"
+	case forward.WhyWebPage:
+		return s.ifWorkIsDone(textInBody) + ". Otherwise look for a login, maintenance or error page at FORWARD_URL"
+	case forward.WhyLoginRedirect:
+		return s.ifWorkIsDone(textInLocation) + ". Otherwise renew the login in FORWARD_HEADERS, or set FORWARD_LOGIN_URL"
+	case forward.WhyErrorBody:
+		return "Repair what the response shows. " +
+			"Only if such an error never follows saved work, set FORWARD_FAIL_TEXT to a text that only errors have, which retries them. " +
+			"If the service only echoes the message, and never reports its own errors with a 2xx, set " + s.allSuccesses() +
+			": every error in JSON or XML with a 2xx then counts as done"
+	case forward.WhyEmptyFromProxy:
+		return "Check that a route of Caddy matches the host and path of FORWARD_URL. " +
+			"If the service did the work, let it answer 204, or use a newer Caddy, which adds Via. As a last resort, set " +
+			s.allSuccesses() + ", with which Caddy's own 200 and every error in JSON or XML with a 2xx count as done"
+	default:
+		return ""
+	}
+}
+
+// ifWorkIsDone says how to make an answer count that is the service's success. doneText describes FORWARD_DONE_TEXT.
+func (s Setup) ifWorkIsDone(doneText string) string {
+	if s.HasLongWork { // which refuses FORWARD_DONE_TEXT
+		return "If the service did the work, let it answer 204 after its commit"
+	}
+	return "If the service did the work, set FORWARD_DONE_TEXT to " + doneText
+}
+
+// allSuccesses returns the setting that lists every success. It leaves out the 202 that can accept a job.
+func (s Setup) allSuccesses() string {
+	if s.HasLongWork {
+		return "FORWARD_STATUS_DONE=200-201,203-299"
+	}
+	return "FORWARD_STATUS_DONE=200-299"
+}
+
+// These are for a success whose exchange has not ended, which its status would hide.
+const (
+	// EarlyDoneText is the hint for forward.WhyEarlyDoneText.
+	EarlyDoneText = "once FORWARD_DONE_TEXT is found in a long answer, rabbitonce hangs up after two seconds, " +
+		"which can abort the handler. Look in the service whether the work was saved. The text must be " + doneTextPlace
+
+	slowReader = "the service answers with a success before it has read the body, and then reads slowly: " +
+		"have it read the body before it answers, and set FORWARD_TIMEOUT long enough for that"
+)
+
+func (s Setup) forUnfinishedAnswer() string {
+	const hint = "the service begins a long answer with a success, and does not end it: " +
+		"look in its log for an exception, or for a request that outlasts FORWARD_TIMEOUT"
+
+	if s.HasBatches || s.HasLongWork { // which refuse FORWARD_DONE_TEXT
+		return hint
+	}
+	return hint + ". If a text is " + doneTextPlace + ", set FORWARD_DONE_TEXT to that text"
+}
