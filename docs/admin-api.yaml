@@ -449,7 +449,7 @@ components:
         search: {$ref: '#/components/schemas/Part', description: "only with FORWARD_LOOKUP_TEXT; down while the search cannot be trusted"}
         wrong_bindings: {type: array, items: {type: string}, description: "entries of RABBITMQ_BIND that seem to match no message"}
         failed_replies: {type: string, description: "only while replies fail"}
-        refused_login: {type: string, description: "only while the latest login was refused"}
+        refused_login: {type: string, description: "only while the latest login was refused, or answered without a session"}
         brake: {$ref: '#/components/schemas/Brake', description: "only while the brake is on, and has something to hold"}
         forwarded_without_id: {$ref: '#/components/schemas/WithoutID', description: "only once a message was forwarded without an ID"}
         shared_ids: {$ref: '#/components/schemas/SharedIDs', description: "only once different messages had the same ID"}

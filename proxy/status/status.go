@@ -70,7 +70,7 @@ type Queue struct {
 
 	WrongBindings []string `json:"wrong_bindings,omitempty"` // entries of RABBITMQ_BIND that seem to match no message
 	FailedReplies string   `json:"failed_replies,omitempty"` // empty unless replies fail
-	RefusedLogin  string   `json:"refused_login,omitempty"`  // empty unless the service has refused the latest login
+	RefusedLogin  string   `json:"refused_login,omitempty"`  // empty unless the service may have refused the latest login
 
 	SlowStore *SlowStore `json:"slow_store,omitempty"` // nil unless the store limits the queue's speed
 

@@ -76,7 +76,7 @@ func (r *Request) statusError(a answer, password string) *Error {
 func (r *Request) readSession(a answer, password string, needs Needs, began time.Time) (*Session, *Error) {
 	fields, err := r.readFields(a.header, a.body) // the error may quote the answer
 
-	session := &Session{began: began}
+	session := &Session{password: password, began: began}
 	if needs.Token {
 		session.Token = textOf(fields["access_token"])
 	}
@@ -91,11 +91,11 @@ func (r *Request) readSession(a answer, password string, needs Needs, began time
 
 	switch {
 	case err != nil && r.Answer != nil:
-		failure = &Error{Problem: "the answer lacks what FORWARD_LOGIN_ANSWER reads", Advice: checkService + setAnswer, kind: refused}
+		failure = &Error{Problem: "the answer lacks what FORWARD_LOGIN_ANSWER reads", Advice: checkService + setAnswer, kind: sessionless}
 	case needs.Token && session.Token == "":
-		failure = &Error{Problem: "no access_token", Advice: checkService + setAnswer, kind: refused}
+		failure = &Error{Problem: "no access_token", Advice: checkService + setAnswer, kind: sessionless}
 	case needs.Cookies && session.Cookies == "":
-		failure = &Error{Problem: "no cookie", Advice: checkService + checkAccount, kind: refused}
+		failure = &Error{Problem: "no cookie", Advice: checkService + checkAccount, kind: sessionless}
 	case max(len(session.Token), len(session.Cookies)) > maxSession, !headerText.MatchString(session.Token):
 		failure = &Error{Problem: "the session exceeds 16 KiB or is not printable ASCII", Advice: setAnswer, kind: refused}
 	case hasCome(session.endAt, time.Now()):

@@ -14,6 +14,7 @@ type Cache struct {
 	mu       sync.Mutex
 	needs    Needs    // of all sources together
 	current  *Session // nil before the first login
+	proven   *Session // the latest that the service has accepted, or nil
 	sessions uint64
 	running  chan struct{} // closed when the running login ends; nil if none runs
 
@@ -35,12 +36,12 @@ func (c *Cache) Sessions() uint64 {
 	return c.sessions
 }
 
-// Refusal returns the error of the latest login if the service has refused it, and otherwise nil.
+// Refusal returns the error of the latest login if the service has or may have refused it, and otherwise nil.
 func (c *Cache) Refusal() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if c.failure == nil || c.failure.kind != refused {
+	if c.failure == nil || c.failure.kind != refused && c.failure.kind != sessionless {
 		return nil
 	}
 	return c.failure
@@ -123,8 +124,13 @@ func (c *Cache) finish(name string, session *Session, failure *Error) {
 
 // failLocked begins the pause after a login that failed at the given time.
 func (c *Cache) failLocked(name string, failure *Error, at time.Time) {
-	pause := max(c.pauses.afterFailure(failure.kind), failure.retryAfter)
+	isProven := c.proven != nil && c.proven.password == c.password
+	pause := max(c.pauses.afterFailure(failure.kind, isProven), failure.retryAfter)
 	c.pausedUntil = at.Add(pause)
+
+	if isProven && failure.kind == sessionless {
+		failure.Advice = "the same login has worked before: " + checkService + checkAccount
+	}
 
 	failure.Problem = fmt.Sprintf("the login at %s failed: %s; logins pause for %v", name, failure.Problem, pause)
 	if c.fileErr != nil && !errors.Is(c.fileErr, settingfile.ErrReadOnce) {
@@ -143,6 +149,7 @@ func (c *Cache) acceptLocked() {
 		c.current.verdict = accepted
 		c.current.hasWorked = true
 	}
+	c.proven = c.current
 
 	laterLoginFailed := c.failure != nil && c.failure.kind != useless
 	if !laterLoginFailed {
@@ -150,6 +157,17 @@ func (c *Cache) acceptLocked() {
 		c.pausedUntil = time.Time{}
 		c.failure = nil
 	}
+}
+
+// recoverLocked notes that the current session passes a health check that it has failed. So the service has had an outage,
+// which also explains a login without a session. That ends one pause for each session, however often the service fails.
+func (c *Cache) recoverLocked() {
+	if c.failure == nil || c.failure.kind != sessionless || c.current.hasRecovered {
+		return
+	}
+
+	c.current.hasRecovered = true
+	c.endPauseLocked()
 }
 
 // replaceLocked schedules the login that follows the current session's first failed health check.

@@ -32,5 +32,7 @@
 // lengthens the pause that follows.
 //
 // A request waits for a missing session for at most a tenth of FORWARD_TIMEOUT, and that wait is part of the timeout.
-// A 200 without a token looks like a wrong password, so it causes the long pauses even if an outage was its cause.
+//
+// A 200 without a token may mean a wrong password or an outage, and its text is no safe guide. So it gets no more tries
+// than a refusal. They only come earlier if the password has worked in this process.
 package login

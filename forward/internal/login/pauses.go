@@ -9,10 +9,11 @@ import (
 type failureKind uint8
 
 const (
-	refused   failureKind = iota // the service may count it towards a lockout
-	useless                      // it gave cookies that never worked, as a login form does for a wrong password
-	unclear                      // the service may have checked the password
-	unreached                    // no password was checked
+	refused     failureKind = iota // the service may count it towards a lockout
+	sessionless                    // a 2xx or a redirect without a session: some services answer so to a wrong password, and in an outage
+	useless                        // it gave cookies that never worked, as a login form does for a wrong password
+	unclear                        // the service may have checked the password
+	unreached                      // no password was checked
 )
 
 // kindOf returns the kind of a login that was answered, but gave no session.
@@ -47,7 +48,8 @@ type pauses struct {
 	earlyEnds int // sessions in a row that failed a health check before soundAge
 }
 
-func (p *pauses) afterFailure(kind failureKind) time.Duration {
+// afterFailure returns the pause after a failed login. isProven says that its password has worked before.
+func (p *pauses) afterFailure(kind failureKind, isProven bool) time.Duration {
 	switch kind {
 	case unreached:
 		return 2 * time.Second
@@ -59,6 +61,11 @@ func (p *pauses) afterFailure(kind failureKind) time.Duration {
 
 	default: // four tries in the first half hour, since many services lock an account at the fifth
 		steps := []time.Duration{30 * time.Second, 5 * time.Minute, 15 * time.Minute}
+		if isProven && kind != refused {
+			// An outage is likelier than a changed password, and most are short. So the same four tries come earlier.
+			steps = []time.Duration{30 * time.Second, time.Minute, 4 * time.Minute, 25 * time.Minute, 15 * time.Minute}
+		}
+
 		pause := steps[min(p.refusals, len(steps)-1)]
 		p.refusals++
 		return pause

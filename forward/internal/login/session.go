@@ -23,14 +23,16 @@ type Session struct {
 	Token   string
 	Cookies string // the value of a Cookie header
 
-	began time.Time
-	endAt time.Time // when its use ends; zero for never
+	password string // of its login
+	began    time.Time
+	endAt    time.Time // when its use ends; zero for never
 
 	// The cache's mutex guards the rest.
 	renewAt       time.Time // zero for never
 	awaitsRenewal bool      // requests wait for the login that renews it
 	verdict       verdict
 	hasWorked     bool // the verdict is or was accepted
+	hasRecovered  bool // it has passed a health check after failing one, and so has ended a pause
 }
 
 // verdict is what the service has made of a session. It only moves forward.

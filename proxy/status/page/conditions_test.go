@@ -106,7 +106,7 @@ func conditionCases() map[string]conditionCase {
 		"refused renewal": {
 			func(s snapshot) { s.RefusedLogin = "status 401 (invalid_client)" },
 			"login-refused", consumed,
-			[]string{"login is refused", "invalid_client", "FORWARD_LOGIN_PASSWORD_FILE"},
+			[]string{"login has failed", "invalid_client", "FORWARD_LOGIN_PASSWORD_FILE"},
 		},
 		"failing replies": {
 			func(s snapshot) { s.FailedReplies = "5 as refused" },

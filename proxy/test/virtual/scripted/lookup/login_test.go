@@ -153,6 +153,102 @@ func TestARefusedLoginIsTriedFourTimesInHalfAnHour(t *testing.T) {
 	})
 }
 
+// databaseDown is an API that reports its errors with 200.
+var databaseDown = shopHabits{replace: func(world.Request) *world.Reply { return &world.Reply{Body: `{"errors":["no database"]}`} }}
+
+func TestALoginThatHasWorkedIsTriedSoonAfterAShortOutage(t *testing.T) {
+	for outage, booked := range map[time.Duration]string{
+		20 * time.Second: "30s..33s", 40 * time.Second: "90s..95s", 80 * time.Second: "90s..95s",
+		3 * time.Minute: "330s..338s", 10 * time.Minute: "1830s..1840s",
+	} {
+		runShop(t, outage.String(), searchingForHealth, func(t *testing.T, w *world.World, app *shop) {
+			app.set(shopHabits{lifetime: time.Minute})
+			r := app.start()
+			time.Sleep(time.Minute)
+
+			began := time.Now()
+			app.set(databaseDown)
+			app.publishEach(outage, "a")
+			app.wantHeld(r, "no access_token", "has worked before", "database")
+			must.Omit(t, strings.ToLower(story.StatusPageOf(r)), "refused")
+
+			app.set(shopHabits{})
+			for len(w.Requests("a")) == 0 && w.Elapsed() < time.Hour {
+				time.Sleep(time.Second)
+			}
+			app.wantExact("a")
+			w.WantDuration("the wait", w.Requests("a")[0].At.Sub(began), booked)
+		})
+	}
+}
+
+func TestASessionThatOutlastsAnOutageEndsOnePause(t *testing.T) {
+	runShop(t, "the database returns", searchingForHealth, func(t *testing.T, _ *world.World, app *shop) {
+		app.set(shopHabits{lifetime: 4 * time.Minute})
+		r := app.start()
+		time.Sleep(10 * time.Second)
+
+		app.set(databaseDown)
+		app.publishEach(2*time.Minute, "a")
+		app.set(shopHabits{lifetime: 4 * time.Minute})
+		time.Sleep(5 * time.Second)
+		must.Omit(t, story.StatusPageOf(r), "when its session ends")
+
+		time.Sleep(2 * time.Minute)
+		app.publishEach(time.Second, "b")
+		app.wantExact("a", "b")
+	})
+
+	runShop(t, "the password has changed, and the service keeps failing", searchingForHealth, func(_ *testing.T, _ *world.World, app *shop) {
+		app.start()
+
+		for _, id := range world.IDs("order", 10) {
+			time.Sleep(15 * time.Second)
+			app.set(databaseDown)
+			app.publishEach(15*time.Second, id)
+			app.set(shopHabits{password: "other", loginForm: true})
+		}
+		app.wantLogins(1 + 3)
+	})
+}
+
+func TestAChangedPasswordIsTriedFourTimesInHalfAnHour(t *testing.T) {
+	for name, c := range map[string]struct {
+		habits   shopHabits
+		settings []string
+		seconds  []int
+	}{
+		"401":                     {shopHabits{password: "other"}, nil, []int{0, 30, 300, 900, 900, 900}},
+		"no token":                {shopHabits{password: "other", loginForm: true}, nil, []int{0, 30, 60, 240, 1500, 900}},
+		"cookies that never work": {shopHabits{password: "other", loginForm: true}, withCookies, []int{0, 30, 60, 240, 1500, 900}},
+	} {
+		runShop(t, name, c.settings, func(_ *testing.T, _ *world.World, app *shop) {
+			r := app.start()
+			app.set(c.habits)
+			app.revoke()
+
+			app.publishEach(30*time.Minute, "a")
+			app.wantLogins(1 + 4)
+			app.wantHeld(r, "FORWARD_LOGIN_PASSWORD")
+
+			time.Sleep(21 * time.Minute)
+			app.wantLoginPauses(c.seconds...)
+		})
+	}
+
+	runShop(t, "a new one in the file has not worked", nil, func(t *testing.T, _ *world.World, app *shop) {
+		file := filepath.Join(t.TempDir(), "password")
+		must.Succeed(t, os.WriteFile(file, []byte(shopPassword), 0o600))
+		app.set(shopHabits{loginForm: true})
+		app.start("FORWARD_LOGIN_PASSWORD=", "FORWARD_LOGIN_PASSWORD_FILE="+file)
+
+		must.Succeed(t, os.WriteFile(file, []byte("wrong"), 0o600))
+		app.revoke()
+		app.publishEach(6*time.Minute, "a")
+		app.wantLoginPauses(0, 30, 300)
+	})
+}
+
 func TestThePauseAfterALoginDependsOnItsFailure(t *testing.T) {
 	for name, c := range map[string]struct {
 		habits  shopHabits
@@ -500,8 +596,8 @@ func TestAFaultOfTheServiceIsToldFromAWrongPassword(t *testing.T) {
 
 		app.set(shopHabits{denied: world.Always(broken), password: "other", loginForm: true})
 		app.revoke()
-		app.publishEach(5*time.Minute, "a")
-		app.wantLogins(1 + 2)
+		app.publishEach(30*time.Minute, "a")
+		app.wantLogins(1 + 4)
 	})
 }
 
