@@ -29,7 +29,9 @@ const (
 	queueHeader    = "RabbitMQ-Queue"
 	deadlineFormat = "2006-01-02T15:04:05.000Z07:00" // RFC 3339 with milliseconds
 	// acceptJSON makes frameworks such as Laravel answer 401 and 422 where they would redirect a browser.
-	acceptJSON = "application/json, */*;q=0.8"
+	// The order matters: Rails ignores a header in which a comma stands beside */*, and redirects after saved work.
+	// So does the range: with text/* in its place, Spring Boot reports its errors as web pages.
+	acceptJSON = "*/*;q=0.8,application/json"
 	// maxKey limits the Idempotency-Key, because services store it in a column of limited length.
 	maxKey = 512
 	// digestPrefix starts the key of an ID that is longer than maxKey.
