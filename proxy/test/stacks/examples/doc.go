@@ -13,6 +13,8 @@
 // ORDERS orders under a lost answer, a failing commit, a login page and kills. The files recipes_* have what all recipes
 // share, and each framework has a file stack_*.
 //
+// TestARailsScaffoldNeedsNoSetting sends orders to a controller that Rails has generated, with the default settings.
+//
 // TestWorkInsideTheInbox asks every recipe what its transaction does to work that was written without one.
 //
 // TestPlainPHPRecipe runs the recipe that has no framework, beside its php-amqplib consumer.

@@ -39,6 +39,7 @@ var laravelMessages = route{
 	failures: map[string]string{"open": "500"},
 	tests: map[string]func(*recipeQueue){
 		"failed follow-up": (*recipeQueue).failedFollowUpIsADeadLetter,
+		"default Accept":   (*recipeQueue).laravelRejectsUnderTheDefaultAccept,
 		"white space":      (*recipeQueue).laravelTrimsNoValue,
 	},
 }
@@ -62,6 +63,18 @@ func (q *recipeQueue) laravelCountsNoTryDuringMaintenance() {
 	q.Start(q.env).WaitMetric(successfulRequests, 1)
 
 	must.Equal(q, "invoices", "maintenance", q.invoices())
+}
+
+// Laravel redirects an invalid order unless Accept prefers JSON.
+func (q *recipeQueue) laravelRejectsUnderTheDefaultAccept() {
+	q.env["FORWARD_HEADERS"] = replaced(q.T, q.env["FORWARD_HEADERS"], "Accept: application/json", "")
+	message := order{messageID: "invalid", id: "invalid"}.asJSON()
+	message.ContentType = "application/json"
+	q.PublishMessages(message)
+
+	q.Start(q.env)
+
+	must.Equal(q, "status", "422", q.deadLetterStatus())
 }
 
 func (q *recipeQueue) laravelTrimsNoValue() {
