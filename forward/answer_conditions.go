@@ -163,6 +163,12 @@ func isFormRedirect(e *evidence) bool {
 	return e.Status == http.StatusFound || e.Status == http.StatusSeeOther
 }
 
+// isNotAcceptable reports a 406 whose work no inbox protects. That status is about the answer, and not about the message
+// (RFC 9110, 15.5.7).
+func isNotAcceptable(e *evidence) bool {
+	return e.Status == http.StatusNotAcceptable && !e.config.hasInbox()
+}
+
 func isDefaultDeferral(e *evidence) bool {
 	return asksToWait(e.Status) && len(e.config.StatusDefer) == 0
 }
@@ -230,7 +236,14 @@ func ignoresBody(e *evidence) bool {
 	return e.signs == falsesuccess.Signs{} || e.request.KeepAnswer || e.config.StatusDone.HasAll2xx()
 }
 
+// mayEchoError reports whether the message itself looks like an error, so that a success which returns it does too.
+func mayEchoError(e *evidence) bool {
+	return e.signs.ErrorBody && falsesuccess.HasError(e.request.Body)
+}
+
 func showsErrorBody(e *evidence) bool { return e.signs.ErrorBody }
+
+func showsTrouble(e *evidence) bool { return e.signs.Trouble }
 
 func showsEmptyFromProxy(e *evidence) bool { return e.signs.EmptyFromProxy }
 

@@ -96,6 +96,10 @@ func TestASuccessThatLooksLikeAnErrorIsUnknown(t *testing.T) {
 		"an error, all listed":   {errorBody, Request{}, listingAll, Done, ""},
 		"an error, all but 202":  {errorBody, Request{}, listingAllBut202, Done, ""},
 		"an error as a reply":    {errorBody, Request{KeepAnswer: true}, unchanged, Done, ""},
+		"a text":                 {"Down for maintenance", Request{}, unchanged, Unknown, "Down for maintenance"},
+		"a text, all listed":     {"Event type not handled", Request{}, listingAll, Done, ""},
+		"a text as a reply":      {"false", Request{KeepAnswer: true}, unchanged, Done, ""},
+		"a text of success":      {"Saved. Please check your mail", Request{}, unchanged, Done, ""},
 		"a fatal error":          {"noon" + fatalReport, Request{}, withDoneText, Unknown, "Out of memory"},
 		"a success with a false": {`{"id":7,"paid":false}`, Request{}, unchanged, Done, ""},
 	} {
@@ -242,6 +246,7 @@ func TestWhatOverridesADoubtOfSuccess(t *testing.T) {
 		{WhyEarlyOutput, "200 OK", lateHeader},
 		{WhyWebPage, "200 OK", closedPage},
 		{WhyErrorBody, "200 OK", `{"ok":false}`},
+		{WhyTroubleText, "200 OK", "Sorry"},
 		{WhyEmptyFromProxy, "200 OK\r\nServer: Caddy", ""},
 	}
 

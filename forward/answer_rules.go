@@ -53,6 +53,7 @@ var meanings = []meaning{
 	{WhyStock500, withoutOwnHandler(isStock500), gives(Unknown), errStock500},
 	{WhyServerError, withoutOwnHandler(isServerError), gives(Unknown), errors.New("the service may have saved the work before this error")},
 	{WhyFormRedirect, withoutOwnHandler(isFormRedirect), gives(Unknown), errFormRedirect},
+	{WhyNotAcceptable, isNotAcceptable, gives(Unknown), errors.New("a framework sends 406 after the work, if it cannot render the answer")},
 	{WhyStatus, withoutOwnHandler(hasStatus(http.StatusConflict)), gives(Reject), nil},
 	{WhyStatus, isDefaultDeferral, gives(Defer), nil},
 	{WhyStatus, isDefaultRejection, gives(Reject), nil},
@@ -87,7 +88,9 @@ var doubtsOfSuccess = []doubt{
 	{WhyWebPage, showsWebPage, errors.New("the answer is a web page")},
 	believed(ignoresBody),
 
+	{WhyEchoedError, mayEchoError, errErrorBody},
 	{WhyErrorBody, showsErrorBody, errErrorBody},
+	{WhyTroubleText, showsTrouble, errors.New("the text of the answer reports trouble")},
 	{WhyEmptyFromProxy, showsEmptyFromProxy, errors.New("the answer is an empty 200 that seems to be Caddy's own")},
 }
 

@@ -69,6 +69,10 @@ func TestAMessageIsSentAgainOnlyIfTheServiceCannotHaveHandledItOrAsksForIt(t *te
 		"a 500 with long work":         {change: longWork, status: 500, want: Fail},
 		"a prompt 404":                 {after: 10*time.Second + almost, status: 404, want: Fail},
 		"a late 404":                   {after: 10 * time.Second, status: 404, want: Unknown, why: WhyLate},
+		"a 406":                        {status: 406, want: Unknown, why: WhyNotAcceptable},
+		"a 406 with a lookup":          {change: lookup, status: 406, want: Unknown, why: WhyNotAcceptable},
+		"a 406 with an inbox":          {change: policy(UnknownRetry), status: 406, want: Reject},
+		"a listed 406":                 {change: func(c *Config) { c.StatusReject = Statuses{{406, 406}} }, status: 406, want: Reject},
 		"a 409":                        {status: 409, want: Reject},
 		"a 409 with Retry-After":       {status: 409, header: "Retry-After: 5\r\n", want: Defer},
 		"the same with other lists":    {change: listed, status: 409, header: "Retry-After: 5\r\n", want: Defer},
@@ -216,5 +220,21 @@ func TestARedirectLeadsToTheSamePageOnlyWithTheSameHostAndRoute(t *testing.T) {
 		{"", "", false},
 	} {
 		wantEqual(t, c.post+" and "+c.health, c.want, isSamePage(c.post, c.health))
+	}
+}
+
+func TestARequestWithoutACompleteAnswerHasItsReason(t *testing.T) {
+	for want, answer := range map[Why]func(pipeExchange){
+		WhyBroken:     func(pipeExchange) {},
+		WhyTimeout:    func(e pipeExchange) { <-e.over },
+		WhyNotHTTP:    func(e pipeExchange) { e.send("hello\r\n\r\n") },
+		WhyIncomplete: func(e pipeExchange) { e.send("HTTP/1.1 101 Switching Protocols\r\n\r\n") },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			result := newPipeClient(t, answer).Post(t.Context(), &Request{})
+
+			checkOutcome(t, result, Unknown)
+			wantEqual(t, "the reason", want, result.Why)
+		})
 	}
 }

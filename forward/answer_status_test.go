@@ -13,7 +13,7 @@ func wantOutcome(status int) Outcome {
 		return Defer
 	case 401, 403, 404, 405, 421:
 		return Fail
-	case 302, 303, 408, 499:
+	case 302, 303, 406, 408, 499:
 		return Unknown
 	}
 	return map[int]Outcome{1: Unknown, 2: Done, 3: Fail, 4: Reject, 5: Unknown}[status/100]
@@ -22,6 +22,8 @@ func wantOutcome(status int) Outcome {
 // wantOutcomeOfHandler is wantOutcome for a handler with an inbox, or for long work.
 func wantOutcomeOfHandler(status int) Outcome {
 	switch {
+	case status == 406:
+		return Reject
 	case status == 409:
 		return Defer
 	case status == 302, status == 303, status == 408, status == 500, status == 501, status >= 505:
@@ -37,7 +39,12 @@ func TestAHandlerWrittenForRabbitonceIsBelieved(t *testing.T) {
 		"long work": {OnUnknown: UnknownDeadLetter, WorkMax: time.Hour},
 	} {
 		for status := lowestStatus; status <= highestStatus; status++ {
-			if got, want := config.OutcomeOf(status), wantOutcomeOfHandler(status); got != want {
+			want := wantOutcomeOfHandler(status)
+			if status == http.StatusNotAcceptable && config.LongWork() { // which needs no inbox
+				want = Unknown
+			}
+
+			if got := config.OutcomeOf(status); got != want {
 				t.Errorf("with %s, %d is %s, want %s", name, status, got, want)
 			}
 		}

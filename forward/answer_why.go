@@ -33,6 +33,7 @@ const (
 	WhyStock500 // the web server's own page
 	WhyServerError
 	WhyFormRedirect
+	WhyNotAcceptable
 	WhyLate
 
 	// A success that does not count.
@@ -53,7 +54,9 @@ const (
 	WhyLoginRedirect
 	WhyEarlyOutput
 	WhyWebPage
-	WhyErrorBody
+	WhyEchoedError // the message has such an error too
+	WhyErrorBody   // in JSON or XML
+	WhyTroubleText
 	WhyEmptyFromProxy
 
 	// A message of a batch.

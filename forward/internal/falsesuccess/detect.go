@@ -17,6 +17,7 @@ type Signs struct {
 	Blank          bool // a 200 has only white space or a byte order mark
 	WebPage        bool
 	ErrorBody      bool // in JSON or XML
+	Trouble        bool // in plain text
 	EmptyFromProxy bool
 }
 
@@ -48,9 +49,16 @@ func (a *Answer) Signs() Signs {
 	signs.EarlyOutput = a.hasEarlyOutput(text)
 	signs.Blank = a.Status == http.StatusOK && len(a.Body) > 0 && len(text) == 0
 	signs.WebPage = isWebPage(text) && a.Status != http.StatusCreated // no login or maintenance page has that status
-	signs.ErrorBody = isXMLFault(text) || isJSONError(text) || a.LateError
+	signs.ErrorBody = HasError(text) || a.LateError
+	signs.Trouble = a.reportsTrouble(text)
 	signs.EmptyFromProxy = a.isEmptyFromProxy()
 	return signs
+}
+
+// HasError reports whether a body is an error in JSON or XML.
+func HasError(body []byte) bool {
+	text := trim(body)
+	return isXMLFault(text) || isJSONError(text)
 }
 
 // loginLocation matches a URL with a word for a login before its query. /authors/ and /blogindex have none.

@@ -145,11 +145,11 @@ func TestTheSignOfStatusAndHeaders(t *testing.T) {
 }
 
 func TestAnOrdinarySuccessAllocatesNothing(t *testing.T) {
-	for _, body := range []string{"", "OK", "Booked<br>", `{"ok":true,"error":null,"order":{"paid":false,"errors":["late"]}}`} {
+	for _, body := range []string{"", "OK", "Booked<br>", "Order 17 is in the books", `[{"id":7}]`, `{"ok":true,"error":null,"order":{"paid":false,"errors":["late"]}}`} {
 		answer := rawHeader(body, "Server: Caddy", "Via: 1.1 Caddy")
 
 		allocations := testing.AllocsPerRun(100, func() {
-			if strongest(answer) != none {
+			if answer.Signs() != (Signs{}) {
 				t.Fatalf("%q has a sign", body)
 			}
 		})

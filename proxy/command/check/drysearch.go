@@ -162,6 +162,8 @@ func (d drySearch) uncountedRemedy(result forward.Result) string {
 		return "set FORWARD_FAIL_TEXT to a text that no success has"
 	case result.Err == nil && result.Status < http.StatusBadRequest, result.Why == forward.WhyFormRedirect:
 		return "set " + setup.SuccessSettings(result)
+	case result.Why == forward.WhyNotAcceptable:
+		return "make its answer count: " + setup.For(result)
 	case result.Outcome == forward.Unknown:
 		return "read in the service's log why it fails after its work"
 	}

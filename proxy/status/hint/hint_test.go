@@ -109,3 +109,10 @@ func TestEveryFalseSuccessHasARemedyThatFitsIntoADeadLetter(t *testing.T) {
 		}
 	}
 }
+
+func TestTheDeadLetterOfABrokenConnectionNamesTheDrain(t *testing.T) {
+	for why, want := range map[forward.Why]bool{forward.WhyBroken: true, forward.WhyTimeout: false, forward.WhyIncomplete: false} {
+		stored := Setup{}.ForDeadLetter(forward.Result{Why: why, Err: errors.New("no answer")})
+		must.Equal(t, stored, want, strings.Contains(stored, "run rabbitonce drain before each restart"))
+	}
+}

@@ -6,6 +6,13 @@ import (
 	"rabbitonce/proxy/status/failure"
 )
 
+const (
+	drainBeforeRestart = "If the service was restarted, run rabbitonce drain before each restart, and rabbitonce drain --undo after it " +
+		"(" + output.ManualAddress + "docs/3-run/operations.md#before-the-service-stops). Otherwise look in its log for a crash"
+
+	notAcceptable = "Read in its log why it cannot. If it needs another type than JSON, put an Accept header with that type into FORWARD_HEADERS"
+)
+
 // ForDeadLetter returns the error of a request for its dead letter, which is where a team first meets an unknown outcome.
 // So the text goes on to say how to get fewer of them. It fits into the 512 bytes of a dead letter's header.
 func (s Setup) ForDeadLetter(result forward.Result) string {
@@ -17,6 +24,10 @@ func (s Setup) ForDeadLetter(result forward.Result) string {
 		advice = s.forServerError(result.Status) + ". " + releaseBrake
 	case forward.WhyFormRedirect:
 		advice = s.forDoubtedRedirect(result)
+	case forward.WhyNotAcceptable:
+		advice = notAcceptable
+	case forward.WhyBroken:
+		advice = drainBeforeRestart
 	case forward.WhyLate:
 		advice = s.forDatabaseOutage()
 	}
@@ -33,6 +44,8 @@ func (s Setup) ForFalseSuccess(why forward.Why) string {
 	const (
 		textInBody     = "a text that only a success has, " + doneTextPlace
 		textInLocation = "a part of the Location that only a success has"
+		repairOrRetry  = "Repair what the response shows. " +
+			"Only if such an error never follows saved work, set FORWARD_FAIL_TEXT to a text that only errors have, which retries them"
 	)
 
 	switch why {
@@ -50,15 +63,18 @@ func (s Setup) ForFalseSuccess(why forward.Why) string {
 		return s.ifWorkIsDone(textInBody) + ". Otherwise look for a login, maintenance or error page at FORWARD_URL"
 	case forward.WhyLoginRedirect:
 		return s.ifWorkIsDone(textInLocation) + ". Otherwise renew the login in FORWARD_HEADERS, or set FORWARD_LOGIN_URL"
+	case forward.WhyEchoedError:
+		return repairOrRetry + ". If the service only echoes the message, and never reports its own errors with a 2xx, set " +
+			s.allSuccesses() + ": every error in the body of a 2xx then counts as done"
 	case forward.WhyErrorBody:
-		return "Repair what the response shows. " +
-			"Only if such an error never follows saved work, set FORWARD_FAIL_TEXT to a text that only errors have, which retries them. " +
-			"If the service only echoes the message, and never reports its own errors with a 2xx, set " + s.allSuccesses() +
-			": every error in JSON or XML with a 2xx then counts as done"
+		return repairOrRetry + ". " + s.ifWorkIsDone(textInBody)
+	case forward.WhyTroubleText:
+		return repairOrRetry + ". If this text is a success, and the service never reports a failure with a 2xx, set " +
+			s.allSuccesses() + ": every error in the body of a 2xx then counts as done"
 	case forward.WhyEmptyFromProxy:
 		return "Check that a route of Caddy matches the host and path of FORWARD_URL. " +
 			"If the service did the work, let it answer 204, or use a newer Caddy, which adds Via. As a last resort, set " +
-			s.allSuccesses() + ", with which Caddy's own 200 and every error in JSON or XML with a 2xx count as done"
+			s.allSuccesses() + ", with which Caddy's own 200 and every error in the body of a 2xx count as done"
 	default:
 		return ""
 	}

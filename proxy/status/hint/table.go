@@ -72,6 +72,7 @@ func (s Setup) table(result forward.Result) []row {
 		{isDry && failedItself && result.Outcome == forward.Unknown, readLog},
 		{is(forward.WhyLate), lateError + ". " + s.forDatabaseOutage()},
 		{is(forward.WhyStock500), stock500},
+		{is(forward.WhyNotAcceptable), output.ErrText(result.Err) + ". " + notAcceptable},
 		{is(forward.WhyServerError), output.ErrText(result.Err) + ". " + s.forServerError(result.Status)},
 
 		// Successes that do not count.

@@ -121,7 +121,7 @@ func TestMaintenanceCostsTheSafeMinimumNoDeadLetter(t *testing.T) {
 
 func TestEachKindOfSuccessNeedsTheSettingsThatTheManualNames(t *testing.T) {
 	data := world.Reply{Status: http.StatusOK, Body: `{"id":17}`}
-	stray := world.Reply{Status: http.StatusOK, Body: "Down for maintenance"}
+	stray := world.Reply{Status: http.StatusOK, Body: "Back at noon"}
 	page := world.Reply{Status: http.StatusOK, Body: "<!DOCTYPE html><html><body>Order saved</body></html>"}
 	redirect := world.Reply{Status: http.StatusSeeOther, Header: http.Header{"Location": {"/orders/17"}}}
 
