@@ -17,7 +17,7 @@ func countsAsSuccess(client *forward.Client, cfg *forward.Config, status int) bo
 }
 
 const (
-	errorsInText = "a 200 counts as success unless it looks like an error, which an error in plain text does not: "
+	errorsInText = "a 200 counts as success unless it looks like an error, and not every error does: "
 	errorsInJSON = "a 200 counts as success even with an error in JSON, XML or plain text, because FORWARD_STATUS_DONE lists every 2xx: "
 
 	require204FromHandler = "set FORWARD_STATUS_DONE to the service's status for success, and FORWARD_DONE_TEXT if that is 200. " +

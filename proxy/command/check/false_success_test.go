@@ -136,7 +136,10 @@ func TestADryRequestThatLooksLikeAnErrorSaysWhatToSet(t *testing.T) {
 		"a page with a text":  {200, page, "FORWARD_DONE_TEXT=Thank", []string{"a message would succeed ("}},
 		"a page with 201":     {201, page, "", []string{"a message would succeed ("}},
 		"a page of long work": {200, page, "FORWARD_WORK_MAX=1h SIDECAR_ADDR=127.0.0.1:8087", []string{"did the work, let it answer 204"}},
-		"an echo":             {200, echo, "", []string{"would be unknown", "set FORWARD_STATUS_DONE=200-299"}},
+		"an error":            {200, echo, "", []string{"would be unknown", "If the service did the work, set FORWARD_DONE_TEXT"}},
+		"a text":              {200, "Not handled", "", []string{"reports trouble", "set FORWARD_STATUS_DONE=200-299"}},
+		"a listed text":       {200, "Not handled", "FORWARD_STATUS_DONE=200-299", []string{"a message would succeed ("}},
+		"406":                 {406, "", "", []string{"would be unknown", "put an Accept header"}},
 		"a listed echo":       {200, echo, "FORWARD_STATUS_DONE=200-299", []string{"a message would succeed ("}},
 		"a reply":             {200, echo, "REPLY_TO=amq.*", []string{"a message would succeed ("}},
 		"source code":         {200, source, "FORWARD_DONE_TEXT=Thank", []string{"is PHP source code", "run the script"}},
@@ -148,4 +151,31 @@ func TestADryRequestThatLooksLikeAnErrorSaysWhatToSet(t *testing.T) {
 			must.Omit(t, report, "hunter2")
 		})
 	}
+}
+
+func TestEvery2xxIsOfferedOnlyForAnErrorThatMayBeAnEcho(t *testing.T) {
+	const failed = `{"data":null,"errors":[{"message":"no stock"}]}`
+
+	for sample, isOffered := range map[string]bool{
+		`{"query":"mutation { book(id: 7) { id } }"}`: false,
+		`{"import":7,"errors":["line 3"]}`:            true,
+	} {
+		report := checkAnswering(t, 200, failed, "", Options{dryRequest: true, dryBody: []byte(sample)}).String()
+
+		must.Contain(t, report, "the body of the answer reports an error")
+		must.Equal(t, "offered for "+sample, isOffered, strings.Contains(report, "FORWARD_STATUS_DONE=200-299"))
+	}
+}
+
+func TestAHealthPathThatNeedsTheDatabaseIsSuggested(t *testing.T) {
+	const limit = "check cannot tell whether a path needs it"
+
+	without := checkAnswering(t, 404, "", "", Options{})
+	must.Contain(t, without.String(), "set FORWARD_HEALTH_PATH to a route that fails while the database is down", limit)
+	must.Equal(t, "warns", false, without.Worst > levelInfo)
+
+	with := checkAnswering(t, 200, "", "FORWARD_HEALTH_PATH=/health", Options{}).String()
+	must.Contain(t, with, "unless FORWARD_HEALTH_PATH needs the service's database", limit)
+
+	must.Omit(t, checkAnswering(t, 404, "", "FORWARD_ON_UNKNOWN=retry", Options{}).String(), limit)
 }

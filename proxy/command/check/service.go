@@ -72,6 +72,7 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 	}
 	findings = append(findings, noteLookupOfPut(subject, &queue)...)
 	findings = append(findings, suggest204(subject, client, &queue)...)
+	findings = append(findings, suggestDatabaseHealth(subject, cfg)...)
 
 	if options.dryRequest {
 		findings = append(findings, checkHealthNeedsLogin(ctx, subject, client, cfg)...)

@@ -1,0 +1,28 @@
+package check
+
+import "rabbitonce/forward"
+
+const (
+	requireDatabaseHealth = "without a health path that needs the service's database, each restart of that database " +
+		"makes dead letters. To hold the queue instead, set FORWARD_HEALTH_PATH to a route that fails while the database is down. " +
+		healthIsUnproven
+
+	doubtDatabaseHealth = "unless FORWARD_HEALTH_PATH needs the service's database, each restart of that database " +
+		"makes dead letters. " + healthIsUnproven
+
+	healthIsUnproven = "check cannot tell whether a path needs it, and many a stock /health does not: " +
+		"stop the database of a test system, and see that the path fails"
+)
+
+// suggestDatabaseHealth is for queues whose unknown outcomes wait for an operator. It is no warning, because a service
+// may have no database.
+func suggestDatabaseHealth(subject findingSubject, cfg *forward.Config) []finding {
+	switch {
+	case cfg.OnUnknown != forward.UnknownDeadLetter:
+		return nil
+	case cfg.HealthPath == "":
+		return []finding{subject.info(requireDatabaseHealth)}
+	default:
+		return []finding{subject.info(doubtDatabaseHealth)}
+	}
+}
