@@ -124,12 +124,7 @@ func believed(applies func(*evidence) bool) doubt { return doubt{applies: applie
 
 // judge sets Outcome, Why, Err and RetryAfter by what has been seen so far. It is called again when more is known.
 func (e *evidence) judge() {
-	stated := firstMeaning(e)
-	e.stated = stated.outcome(e)
-
-	e.Outcome = e.stated
-	e.Why = stated.why
-	e.Err = joinProblems(stated.problem, e.failure)
+	e.judgeAs(&meanings[firstMeaning(e)])
 
 	if doubted := firstDoubt(e); doubted != nil {
 		e.Outcome = Unknown
@@ -144,12 +139,22 @@ func (e *evidence) judge() {
 	}
 }
 
-func firstMeaning(e *evidence) *meaning {
+// judgeAs applies a meaning, and no doubt. That is enough for a success that shows nothing but its status.
+func (e *evidence) judgeAs(row *meaning) {
+	e.stated = row.outcome(e)
+
+	e.Outcome = e.stated
+	e.Why = row.why
+	e.Err = joinProblems(row.problem, e.failure)
+}
+
+// firstMeaning returns the index of the row that applies.
+func firstMeaning(e *evidence) int {
 	i := 0
 	for !meanings[i].applies(e) { // the last row always applies
 		i++
 	}
-	return &meanings[i]
+	return i
 }
 
 // firstDoubt returns nil if the stated outcome stands.

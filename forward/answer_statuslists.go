@@ -75,7 +75,7 @@ func (s Statuses) HasRedirect() bool {
 	redirects := []int{
 		http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect, http.StatusPermanentRedirect,
 	}
-	return slices.ContainsFunc(redirects, s.contains)
+	return len(s) > 0 && slices.ContainsFunc(redirects, s.contains)
 }
 
 // HasAll2xx reports whether the list has every 2xx. It may lack 202, which can accept a job instead.
@@ -156,48 +156,6 @@ func (c *Config) listingOf(status int) (found listing) {
 		}
 	}
 	return found
-}
-
-// OutcomeOf returns what a status means under these settings, if the rest of its answer says nothing.
-func (c *Config) OutcomeOf(status int) Outcome { return c.judgeStatus(status, new(evidence)) }
-
-// judgeStatus fills bare with an answer that has only a status, and returns its meaning.
-func (c *Config) judgeStatus(status int, bare *evidence) Outcome {
-	*bare = evidence{config: c, step: answered, listing: c.listingOf(status)}
-	bare.Status = status
-
-	return firstMeaning(bare).outcome(bare)
-}
-
-// statusTable saves each request the search through the lists.
-type statusTable struct {
-	outcomes [statusCount]Outcome
-	listings [statusCount]listing
-}
-
-func (c *Config) outcomes() statusTable {
-	var table statusTable
-	var bare evidence
-
-	for status := lowestStatus; status <= highestStatus; status++ {
-		table.outcomes[status-lowestStatus] = c.judgeStatus(status, &bare)
-		table.listings[status-lowestStatus] = bare.listing
-	}
-	return table
-}
-
-func (t *statusTable) outcome(status int) Outcome {
-	if status < lowestStatus || status > highestStatus {
-		return Unknown
-	}
-	return t.outcomes[status-lowestStatus]
-}
-
-func (t *statusTable) listing(status int) listing {
-	if status < lowestStatus || status > highestStatus {
-		return listing{}
-	}
-	return t.listings[status-lowestStatus]
 }
 
 func is2xx(status int) bool { return status/100 == 2 }

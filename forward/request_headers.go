@@ -26,8 +26,7 @@ import (
 //  6. Set the value in TestDocsHeaders (docs_test.go), which holds the table of http.md to the headers that are sent.
 
 const (
-	queueHeader    = "RabbitMQ-Queue"
-	deadlineFormat = "2006-01-02T15:04:05.000Z07:00" // RFC 3339 with milliseconds
+	queueHeader = "RabbitMQ-Queue"
 	// acceptJSON makes frameworks such as Laravel answer 401 and 422 where they would redirect a browser.
 	// The order matters: Rails ignores a header in which a comma stands beside */*, and redirects after saved work.
 	// So does the range: with text/* in its place, Spring Boot reports its errors as web pages.
@@ -111,7 +110,7 @@ func (c *Client) writeAttemptHeaders(w *headerWriter, r *Request, deadline time.
 		w.add("Delivery-Outcome-Unknown", "true")
 	}
 
-	w.addTime("Delivery-Deadline", deadline, deadlineFormat)
+	w.addMilliseconds("Delivery-Deadline", deadline)
 	w.addNonEmpty("Delivery-Report", r.ReportURL)
 }
 
@@ -121,7 +120,7 @@ func writeEnvelopeHeaders(w *headerWriter, r *Request) {
 	w.addNonEmpty("RabbitMQ-Routing-Key", encodeValue(r.RoutingKey))
 
 	if !r.Timestamp.IsZero() {
-		w.addTime("RabbitMQ-Timestamp", rescaleTimestamp(r.Timestamp), time.RFC3339Nano)
+		w.addTime("RabbitMQ-Timestamp", rescaleTimestamp(r.Timestamp))
 	}
 	if r.Priority > 0 {
 		w.addInt("RabbitMQ-Priority", int(r.Priority))
@@ -215,9 +214,20 @@ func (w *headerWriter) addInt(name string, value int) {
 	w.endLine(text)
 }
 
-func (w *headerWriter) addTime(name string, value time.Time, layout string) {
+func (w *headerWriter) addTime(name string, value time.Time) {
 	text := w.startLine(name)
-	text = value.UTC().AppendFormat(text, layout)
+	text = value.UTC().AppendFormat(text, time.RFC3339Nano)
+	w.endLine(text)
+}
+
+// addMilliseconds is like addTime, with exactly three decimals. Package time needs thrice as long for a layout of our own.
+func (w *headerWriter) addMilliseconds(name string, value time.Time) {
+	text := w.startLine(name)
+	text = value.UTC().AppendFormat(text, time.RFC3339)
+	text = text[:len(text)-len("Z")]
+
+	millis := value.Nanosecond() / int(time.Millisecond)
+	text = append(text, '.', byte('0'+millis/100), byte('0'+millis/10%10), byte('0'+millis%10), 'Z')
 	w.endLine(text)
 }
 

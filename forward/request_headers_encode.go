@@ -16,18 +16,12 @@ const upperHex = "0123456789ABCDEF"
 // encodeValue turns any bytes into a legal header value. It percent-encodes control and non-ASCII bytes, a space at
 // either end, and %.
 func encodeValue(s string) string {
-	escapes := 0
-	for i := range len(s) {
-		if mustEscape(s, i) {
-			escapes++
-		}
-	}
-	if escapes == 0 {
+	if isVisibleASCII(s) {
 		return s
 	}
 
 	var encoded strings.Builder
-	encoded.Grow(len(s) + 2*escapes) // an escape adds two hex digits
+	encoded.Grow(len(s))
 	for i := range len(s) {
 		if mustEscape(s, i) {
 			encoded.WriteByte('%')
@@ -39,6 +33,16 @@ func encodeValue(s string) string {
 	}
 
 	return encoded.String()
+}
+
+// isVisibleASCII reports whether s is like most values: it has no space, and nothing to escape.
+func isVisibleASCII(s string) bool {
+	for i := range len(s) {
+		if c := s[i]; c <= ' ' || c > '~' || c == '%' {
+			return false
+		}
+	}
+	return true
 }
 
 // mustEscape reports whether byte i of a header value must be percent-encoded.

@@ -108,3 +108,15 @@ func TestValueText(t *testing.T) {
 		}
 	}
 }
+
+func TestTheDeadlineHasThreeDecimals(t *testing.T) {
+	zone := time.FixedZone("", 3600)
+
+	for nanoseconds := 0; nanoseconds < 1e9; nanoseconds += 999_999 {
+		deadline := time.Date(2027, 1, 2, 3, 4, 5, nanoseconds, zone)
+
+		var w headerWriter
+		w.addMilliseconds("At", deadline)
+		wantEqual(t, "the line", "At: "+deadline.UTC().Format("2006-01-02T15:04:05.000Z07:00")+"\r\n", string(w.text))
+	}
+}
