@@ -211,11 +211,7 @@ func boundedScenarios() []scenario {
 				l.env = map[string]string{"GOMEMLIMIT": "230MiB"}
 			}),
 		},
-		{
-			name: "instructions", about: "the standard load under Valgrind, for changes too small to show in time", maxRounds: 3,
-			programs: []program{programFloor, programRabbitonce}, columns: []measure{instructions},
-			steps: one(standard().with(func(l *load) { l.counted = true })),
-		},
+		instructionScenario(),
 		{
 			name: "backlog", about: "1,000,000 messages wait; speed and memory by tenth of the run", maxRounds: 1,
 			programs: []program{programStandard, programRabbitonce},
@@ -258,6 +254,22 @@ func connectionScenario() scenario {
 			{label: "25 ms", load: slow},
 			{label: "25 ms, closing", load: slow.with(closing)},
 			{label: "closing", load: defaults.with(closing)},
+		},
+	}
+}
+
+// instructionScenario has the loads whose cost matters most.
+func instructionScenario() scenario {
+	wide := standard().with(func(l *load) { l.counted = true })
+	defaults := wide.with(func(l *load) { l.messages, l.concurrency, l.prefetch = 10_000, 4, 16 })
+
+	return scenario{
+		name: "instructions", about: "three loads under Valgrind, for changes too small to show in time", maxRounds: 3,
+		programs: []program{programFloor, programRabbitonce}, columns: []measure{instructions},
+		steps: []step{
+			{label: "standard", load: wide},
+			{label: "defaults", load: defaults},
+			{label: "closing", load: defaults.with(func(l *load) { l.closing = true })},
 		},
 	}
 }
