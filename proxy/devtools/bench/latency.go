@@ -33,7 +33,7 @@ func (r *run) latency(ctx context.Context) error {
 	if err := r.finish(ctx, f); err != nil {
 		return err
 	}
-	all := r.ledger.latencies(r.load.rate) // without the first second, in which rabbitonce tests the server once
+	all := r.ledger.latencies()
 	r.figures[medianLatency] = milliseconds(percentile(all, 50))
 	r.figures[tailLatency] = milliseconds(percentile(all, 99))
 	return nil

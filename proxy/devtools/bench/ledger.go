@@ -83,12 +83,11 @@ func (l *ledger) note(key []byte, now time.Time) {
 	l.posts.Add(1)
 }
 
-// latencies are the times from publishing to the first POST, sorted. The first skip messages are left out.
-func (l *ledger) latencies(skip int) []time.Duration {
-	taken := l.taken[skip:]
-	all := make([]time.Duration, len(taken))
-	for i := range taken {
-		all[i] = time.Duration(taken[i].Load())
+// latencies are the times from publishing to the first POST, sorted.
+func (l *ledger) latencies() []time.Duration {
+	all := make([]time.Duration, len(l.taken))
+	for i := range l.taken {
+		all[i] = time.Duration(l.taken[i].Load())
 	}
 	slices.Sort(all)
 	return all

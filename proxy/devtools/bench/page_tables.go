@@ -87,9 +87,8 @@ var pageTables = []pageTable{
 		},
 	},
 	{
-		title: "Delay",
-		about: "The first second of messages is left out, because the first requests to a [local service](http.md#connections) " +
-			"wait 200 ms. While expired records are removed, the p99 can vary severalfold from run to run.",
+		title:    "Delay",
+		about:    "While expired records are removed, the p99 can vary severalfold from run to run.",
 		measures: []measure{medianLatency, tailLatency},
 		rows: []pageRow{
 			{"from publishing to the POST, at 100 messages a second", "batch-lone", "", programSingly},

@@ -241,7 +241,7 @@ func quickServiceScenario() scenario {
 	}
 }
 
-// connectionScenario has the services to which rabbitonce sends a request's first byte ahead of the rest.
+// connectionScenario has the services for which rabbitonce often opens a new connection.
 func connectionScenario() scenario {
 	defaults := standard().with(func(l *load) { l.messages, l.concurrency, l.prefetch = 5_000, 4, 16 })
 	slow := defaults.with(func(l *load) { l.messages, l.service = 800, 25*time.Millisecond })

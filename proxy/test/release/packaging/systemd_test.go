@@ -13,14 +13,6 @@ import (
 	"rabbitonce/proxy/test/kit/must"
 )
 
-// Without AF_NETLINK, the kernel does not tell whether a local service has read a request.
-func TestUnitAllowsTheKernelsReportOnSockets(t *testing.T) {
-	unit := doctest.Read(t, "docs/examples/systemd/rabbitonce.service")
-	_, rest, _ := strings.Cut(unit, "\nRestrictAddressFamilies=")
-	families, _, _ := strings.Cut(rest, "\n")
-	must.Contain(t, families, "AF_NETLINK")
-}
-
 // TestUnitNeedsOnlyItsEnvironmentFile: older systemd, such as 249 of Ubuntu 22.04, drops a line with a specifier that it lacks.
 func TestUnitNeedsOnlyItsEnvironmentFile(t *testing.T) {
 	unit := doctest.Read(t, "docs/examples/systemd/rabbitonce.service")

@@ -177,23 +177,6 @@ func (p *pool) send(key, steps string) (wait func() forward.Result) {
 	return func() forward.Result { return <-result }
 }
 
-// connect is like send, but returns when the request has its connection. It does not wrap that, so the kernel reports on it.
-func (p *pool) connect(key, steps string) (wait func() forward.Result) {
-	connected, result := make(chan struct{}), make(chan forward.Result, 1)
-	signal := sync.OnceFunc(func() { close(connected) })
-	request := message(key)
-	request.Permit = func() error { signal(); return nil }
-
-	client := p.client(doing(steps))
-	go func() { result <- client.Post(p.Ctx, request) }()
-	select {
-	case <-connected:
-	case <-p.Ctx.Done():
-		p.Fatalf("%s has no connection: %+v", key, <-result)
-	}
-	return func() forward.Result { return <-result }
-}
-
 type watchedConn struct {
 	net.Conn
 	wrote func()

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -75,17 +74,18 @@ func TestRequestTerminateTimeout(t *testing.T) {
 	})
 }
 
-// The setting applies only to TCP. php-fpm closes the connection without reading from it.
+// The setting applies only to TCP. If the connection is closed before the first byte, the service counts as unreachable.
 func TestClientThatIsNotAllowed(t *testing.T) {
 	t.Parallel()
 	p := startPool(t, "tcp", "listen.allowed_clients = 127.0.0.2\n")
-	p.Eventually("the refusal is explained", func() error { // on a busy machine, php-fpm may close too late
-		result := p.post("a", "")
-		if result.Outcome != forward.Unreachable || !strings.Contains(forward.FastCGIHint(result.Err), "listen.allowed_clients") {
-			return fmt.Errorf("%s: %w", result.Outcome, result.Err)
+	var result forward.Result
+	p.Eventually("a request is written", func() error {
+		if result = p.post("a", ""); result.Outcome == forward.Unreachable {
+			return result.Err
 		}
 		return nil
 	})
+	p.want("refused", result, forward.Unknown, 0, "listen.allowed_clients")
 	p.wantCount("began a", 0)
 	p.wantCheck(nil, "", "FAIL", "listen.allowed_clients")
 }
@@ -106,7 +106,7 @@ func TestGracefulReloadAndStop(t *testing.T) {
 			overBoth(t, graceful, func(p *pool) {
 				held := p.send("held", "hold")
 				p.await("journal", "began held")
-				queued := p.connect("queued", "")
+				queued := p.send("queued", "")
 				p.Must(p.Signal(signal))
 				p.await("log", askedToStop)
 				p.release()
@@ -115,7 +115,7 @@ func TestGracefulReloadAndStop(t *testing.T) {
 					p.want("queued", queued(), forward.Done, 200, "")
 					return
 				}
-				p.want("queued", queued(), forward.Unreachable, 0, "")
+				p.want("queued", queued(), forward.Unknown, 0, "without an answer")
 				p.wantCount("began queued", 0)
 			})
 		})
