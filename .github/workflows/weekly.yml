@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [vulnerabilities, test, release-go, race-all, long, model, repeat, e2e, newest-broker, standard-ports, outbox, faults, faults-search, mutations, simulate, records, fuzz, services, examples, applications, workers, identity, verdicts, matrix, cluster, page, charts, hosting, install-check, image, kube, macos, without-root, draft]
+        target: [vulnerabilities, test, release-go, race-all, long, model, repeat, e2e, newest-broker, standard-ports, outbox, faults, faults-search, mutations, simulate, records, fuzz, services, restarts, examples, applications, workers, identity, verdicts, matrix, cluster, page, charts, hosting, install-check, image, kube, macos, without-root, draft]
     steps:
       - uses: actions/checkout@v5
         with:

@@ -3,7 +3,8 @@
 // They are PHP's built-in server, php-fpm, Apache with mod_php or CGI, gunicorn, uWSGI, Node, the JDK's server, Tomcat, and
 // nginx and Apache as reverse proxies.
 // Outages are also tested behind HAProxy, Caddy, Traefik and Varnish, with the configurations of docs/4-options/proxies.md (recipes).
-// Restarts without a drain are also tested on uvicorn and Puma, and behind Docker's proxy.
+// Restarts are also tested on uvicorn and Puma, and behind Docker's proxy. `make restarts` runs the lines of
+// docs/3-run/operations.md under systemd, supervisord and pm2, and with a stand-in for Docker Compose.
 // .ci/install and .ci/traefik install them.
 // Each runs in its own directory, is restarted if it exits, and stops with the test process.
 //

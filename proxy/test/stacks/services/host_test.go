@@ -19,6 +19,7 @@ import (
 	"text/template"
 	"time"
 
+	"rabbitonce/proxy/test/kit/fixture"
 	"rabbitonce/proxy/test/kit/must"
 	"rabbitonce/proxy/test/kit/testkit"
 )
@@ -54,6 +55,8 @@ type host struct {
 
 	keepers []*keeper // the last is the one at addr
 	reload  func() error
+
+	handOver func(testkit.ProgramOptions) // if set, it runs the next program in place of a keeper
 }
 
 // newHost returns a host that runs nothing yet.
@@ -112,6 +115,14 @@ func (h *host) keep(options testkit.ProgramOptions, addr string) *keeper {
 	all := map[string]string{"PATH": os.Getenv("PATH"), "HOME": h.dir, "TMPDIR": h.dir, "JOURNAL": h.journal.path, "LANG": "C.UTF-8"}
 	maps.Copy(all, options.Env)
 	options.Env, options.Dir, options.LogPath = all, h.dir, filepath.Join(h.dir, options.Name+".log")
+
+	if handOver := h.handOver; handOver != nil {
+		h.handOver = nil
+		handOver(options)
+		fixture.New(h.t).Eventually(options.Name+" answers", func() error { return answers(addr) })
+		return nil
+	}
+
 	k := &keeper{ctx: h.ctx, ready: func() error { return answers(addr) }, options: options, deaths: make(chan struct{}, 100)}
 	h.keepers = append(h.keepers, k)
 	must.Succeed(h.t, k.start())

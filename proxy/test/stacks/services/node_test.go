@@ -13,7 +13,8 @@ func startNode(h *host) {
 	h.reload = func() error { return h.signal(server, syscall.SIGHUP, "new workers are at work") }
 }
 
-// startClosingNode starts Node's HTTP server in one process, which calls server.close at SIGTERM.
+// startClosingNode starts Node's HTTP server in one process, which calls server.close at SIGTERM or SIGINT.
+// When that has ended, it adds a line to the file "closed".
 func startClosingNode(h *host) {
 	h.run("node", "node", h.addr, env{"LISTEN": h.addr, "KEEP_ALIVE_MS": "5000"}, h.copy("service.js"))
 }

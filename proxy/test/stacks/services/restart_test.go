@@ -3,10 +3,13 @@
 package services
 
 import (
+	"context"
 	"fmt"
+	"maps"
 	"slices"
-	"strconv"
+	"sync"
 	"testing"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -16,33 +19,24 @@ import (
 
 // restartKind is a server that finishes its requests at SIGTERM. It is the first program of its host.
 type restartKind struct {
-	name        string
-	start       func(*host)
-	concurrency int
-	mayDrop     int // requests in all restarts
+	name  string
+	start func(*host)
 }
 
 func restartKinds() []restartKind {
-	withShortListenQueue := func(h *host) {
-		runGunicorn(h, []string{h.addr}, "--workers", strconv.Itoa(workers), "--backlog", "2")
-	}
-
 	return []restartKind{
-		{"gunicorn", startGunicorn, workers, 0},
-		{"gunicorn-socket", startGunicornOnSocket, workers, 0},
-		{"gunicorn-full-queue", withShortListenQueue, 8 * workers, 0},
-		{"uvicorn", startUvicorn, workers, 0},
-		{"puma", startPuma, workers, 0},
-		{"uwsgi", startUWSGI, workers, 0},
-
-		// Node can end a connection in the instant between a request's two writes, and a busy machine stretches that instant.
-		{"node", startClosingNode, workers, 1},
-		{"docker-node", behindDockersProxy(startClosingNode), workers, 1},
+		{"gunicorn", startGunicorn},
+		{"gunicorn-socket", startGunicornOnSocket},
+		{"uvicorn", startUvicorn},
+		{"puma", startPuma},
+		{"uwsgi", startUWSGI},
+		{"node", startClosingNode},
+		{"docker-node", behindDockersProxy(startClosingNode)},
 	}
 }
 
-// TestServersThatRestartWithoutADrain has the default policy, under which every doubt is a dead letter.
-func TestServersThatRestartWithoutADrain(t *testing.T) {
+// TestServersThatRestart has the default policy, under which every doubt is a dead letter.
+func TestServersThatRestart(t *testing.T) {
 	for _, k := range restartKinds() {
 		t.Run(k.name, func(t *testing.T) {
 			t.Parallel()
@@ -51,46 +45,81 @@ func TestServersThatRestartWithoutADrain(t *testing.T) {
 			h.writePages()
 			k.start(h)
 
-			t.Run("graceful", func(t *testing.T) { k.testGracefulRestarts(t, h) })
+			t.Run("drained", func(t *testing.T) { testDrainedRestarts(t, h) })
 			t.Run("killed-before-the-body", func(t *testing.T) { testKilledBeforeTheBody(t, h) })
 		})
 	}
 }
 
-func (k restartKind) testGracefulRestarts(t *testing.T, h *host) {
-	const restarts = 5
-	order := situation{steps: "read, sleep 500, save, answer 200 ok"}
-	s := newServerTest(t, h, env{"FORWARD_CONCURRENCY": strconv.Itoa(k.concurrency)})
+// testDrainedRestarts takes the manual's three steps.
+func testDrainedRestarts(t *testing.T, h *host) {
+	o := newOperator(t, h)
+	s := newServerTest(t, h, o.settings())
 
-	var all []message
+	s.restartUnderLoad(func() {
+		o.mustRun("sudo rabbitonce drain")
+		s.Must(h.keepers[0].restart())
+		o.mustRun("sudo rabbitonce drain --undo")
+	})
+}
+
+const (
+	restarts  = 5
+	orderTime = 500 * time.Millisecond // of the handler
+)
+
+// restartUnderLoad calls restart while every worker has a request and more messages wait. It wants each message saved once,
+// and no dead letter. It ends the replica.
+func (s *serverTest) restartUnderLoad(restart func()) {
+	s.Helper()
+	order := situation{steps: fmt.Sprintf("read, sleep %d, save, answer 200 ok", orderTime.Milliseconds())}
+
 	for range restarts {
-		load := s.batch("load", k.concurrency+3*workers, amqp.Table{"steps": order.steps})
-		s.publish(load...)
-		s.ended(len(all) + workers)
+		before := len(s.published)
+		s.publish(s.batch("load", 4*workers, amqp.Table{"steps": order.steps})...)
+		s.saved(before + workers)
 		s.busy()
 
-		s.Must(h.keepers[0].restart())
-		all = append(all, load...)
+		s.publishDuring(restart, order)
 	}
 
-	s.ended(len(all))
-	dropped := s.letters(s.deadLetters())
+	s.saved(len(s.published))
 	s.emptied()
-	if len(dropped) > k.mayDrop {
-		t.Errorf("%d dead letters, want at most %d: %v", len(dropped), k.mayDrop, dropped)
-	}
-
-	// The audit would wait for the handler of a dead letter.
-	done := slices.DeleteFunc(all, func(m message) bool { return len(dropped[m.id]) > 0 })
-	must.Equal(t, "books", books{}, h.audit(s.Test, order, done, nil))
+	must.Equal(s, "books", books{}, s.host.audit(s.Test, order, slices.Collect(maps.Values(s.published)), nil))
 }
 
-func (s *serverTest) deadLetters() int {
-	return int(s.metric(`rabbitonce_deliveries_total{outcome="dead_letter",queue=%q}`))
+// publishDuring publishes orders as fast as the workers can take them, so that the backlog outlasts a slow command.
+func (s *serverTest) publishDuring(command func(), order situation) {
+	ctx, stop := context.WithCancel(s.Ctx)
+	var publishing sync.WaitGroup
+	defer publishing.Wait()
+	defer stop()
+
+	publishing.Go(func() {
+		for ; ctx.Err() == nil; testkit.Sleep(ctx, orderTime) {
+			s.publish(s.batch("meanwhile", workers, amqp.Table{"steps": order.steps})...)
+		}
+	})
+	command()
 }
 
-// busy waits until every worker has a request. A server that stops in the instant between a request's two writes can still
-// drop it, and behind a proxy that instant is longer.
+// saved waits until the service has saved n messages. A dead letter ends the test.
+func (s *serverTest) saved(n int) {
+	s.Helper()
+	s.Until("messages are saved", func() (bool, error) {
+		dead, _, err := s.client.Depth(s.dead)
+		s.Must(err)
+		if dead > 0 {
+			s.Fatalf("dead letters: %v", s.letters(dead))
+		}
+
+		stories, err := s.host.journal.stories()
+		maps.DeleteFunc(stories, func(_ string, story story) bool { return len(story.works) == 0 })
+		return len(stories) >= n, err
+	})
+}
+
+// busy waits until every worker has a request, unless no message is left for it.
 func (s *serverTest) busy() {
 	s.Helper()
 	s.Eventually("every worker has a request", func() error {
@@ -103,7 +132,7 @@ func (s *serverTest) busy() {
 			}
 		}
 
-		hasBacklog := len(stories)+s.deadLetters() < len(s.published)
+		hasBacklog := len(stories) < len(s.published)
 		if err == nil && running < workers && hasBacklog {
 			return fmt.Errorf("%d requests are running", running)
 		}
@@ -129,19 +158,29 @@ func testKilledBeforeTheBody(t *testing.T, h *host) {
 	must.Equal(t, "executions", 1, len(s.story(victim.id).works))
 }
 
-// TestServersWithOneWorker: a prompt 503 comes late only because its request has waited behind others. It must be retried.
+// TestServersWithOneWorker: a prompt 503 comes late if its request has waited in the server behind another. It is then an unknown
+// outcome. With the manual's concurrency, the message waits in rabbitonce instead, and is deferred.
 func TestServersWithOneWorker(t *testing.T) {
-	t.Parallel()
-	h := newHost(t)
-	h.writePages()
-	runGunicorn(h, []string{h.addr}, "--workers", "1")
-	s := newServerTest(t, h)
+	const deferrals = `rabbitonce_request_seconds_count{outcome="defer",queue=%q}`
 
-	slow := s.batch("slow", 1, amqp.Table{"steps": "read, save, sleep 3000, answer 200 ok"})
-	s.publish(slow...)
-	s.done(slow...)
-	s.publish(s.batch("refused", 1, amqp.Table{"steps": "read, answer 503 empty"})...)
+	for name, c := range map[string]struct{ concurrency, want, notWanted string }{
+		"gunicorn/more-requests-than-workers": {"", unknownOutcomes, deferrals},
+		"gunicorn/one-request-at-a-time":      {"1", deferrals, unknownOutcomes},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := newHost(t)
+			h.writePages()
+			runGunicorn(h, []string{h.addr}, "--workers", "1")
+			s := newServerTest(t, h, env{"FORWARD_CONCURRENCY": c.concurrency})
 
-	s.awaitMetric(`rabbitonce_request_seconds_count{outcome="defer",queue=%q}`, 1)
-	must.Equal(t, "unknown outcomes", 0.0, s.metric(unknownOutcomes))
+			slow := s.batch("slow", 1, amqp.Table{"steps": "read, save, sleep 10000, answer 200 ok"})
+			s.publish(slow...)
+			s.done(slow...)
+			s.publish(s.batch("refused", 1, amqp.Table{"steps": "read, answer 503 empty"})...)
+
+			s.awaitMetric(c.want, 1)
+			must.Equal(t, "other outcomes", 0.0, s.metric(c.notWanted))
+		})
+	}
 }

@@ -33,7 +33,10 @@ if (cluster.isPrimary && process.env.WORKERS) {
   server.keepAliveTimeoutBuffer = 0; // Node 24 adds a second without this
   const [host, port] = LISTEN.split(':');
   server.listen(port ? { host, port: Number(port) } : { path: LISTEN });
-  if (cluster.isPrimary) process.once('SIGTERM', () => server.close());
+  if (cluster.isPrimary) {
+    const close = () => server.close(() => fs.appendFileSync('closed', `${process.pid}\n`));
+    process.once('SIGTERM', close).once('SIGINT', close);
+  }
 }
 
 function serve(request, response) {
