@@ -12,7 +12,7 @@ import (
 // To add a protocol, allow its scheme in forward/request_target.go and implement forward/conn_protocol.go.
 type Transport interface {
 	// Post sends a request, and never repeats it. It calls r.Permit right before it sends, and ends with ctx,
-	// r.Timeout or the loss of r.Lease. The outcome is Unreachable only if at most two bytes were sent, or if the port
+	// r.Timeout or the loss of r.Lease. The outcome is Unreachable only if no byte was sent, or if the port
 	// speaks another protocol. Otherwise, a request without a complete answer has the outcome Unknown.
 	Post(ctx context.Context, r *forward.Request) forward.Result
 	// Lookup asks the service whether the work for a message ID was done.
