@@ -78,6 +78,16 @@ func (s Statuses) HasRedirect() bool {
 	return len(s) > 0 && slices.ContainsFunc(redirects, s.contains)
 }
 
+// Above2xx returns the part of the list from 300 on.
+func (s Statuses) Above2xx() (above Statuses) {
+	for _, r := range s {
+		if r.high >= http.StatusMultipleChoices {
+			above = append(above, statusRange{low: max(r.low, http.StatusMultipleChoices), high: r.high})
+		}
+	}
+	return above
+}
+
 // HasAll2xx reports whether the list has every 2xx. It may lack 202, which can accept a job instead.
 func (s Statuses) HasAll2xx() bool {
 	for status := http.StatusOK; is2xx(status); status++ {

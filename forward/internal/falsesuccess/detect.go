@@ -49,9 +49,11 @@ func (a *Answer) Signs() Signs {
 	signs.EarlyOutput = a.hasEarlyOutput(text)
 	signs.Blank = a.Status == http.StatusOK && len(a.Body) > 0 && len(text) == 0
 	signs.WebPage = isWebPage(text) && a.Status != http.StatusCreated // no login or maintenance page has that status
-	signs.ErrorBody = HasError(text) || a.LateError
-	signs.Trouble = a.reportsTrouble(text)
 	signs.EmptyFromProxy = a.isEmptyFromProxy()
+
+	printed := a.withoutWarnings(text)
+	signs.ErrorBody = HasError(printed) || a.LateError
+	signs.Trouble = a.reportsTrouble(printed)
 	return signs
 }
 

@@ -81,7 +81,7 @@ var bodies = map[sign][]string{
 		`{"status":400}`, `{"statusCode":599}`, `{"code":500,"msg":"no stock"}`, `{"errorMessage":"x","Code":404}`,
 		`{"errorType":"TypeError","errorMessage":"x is undefined","trace":[]}`,
 		`[{"jsonrpc":"2.0","id":1,"result":7}, {"error":{"code":-32000},"jsonrpc":"2.0","id":2}]`,
-		`{"error":{"trace":"this answer was cut off`,
+		`{"error":{"trace":"this answer was cut off`, warning + `{"success":false}`,
 		"<?xml version='1.0'?>\n<methodResponse>\n <fault><value/></fault></methodResponse>",
 		envelope + "\n<env:Fault><env:Code/></env:Fault></env:Body></env:Envelope>",
 	},

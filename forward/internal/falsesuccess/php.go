@@ -74,3 +74,15 @@ func (a *Answer) hasEarlyOutput(text []byte) bool {
 	isDisplayed := a.mayDisplayError(text) && bytes.Contains(text, warning)
 	return isDisplayed || bytes.Contains(a.Stderr, warning)
 }
+
+// phpWarning matches a report after which the script goes on, with or without html_errors.
+var phpWarning = regexp.MustCompile(`(?s)(<br />\s*<b>|PHP )?(Warning|Notice|Deprecated|Strict Standards)(</b>)?: ` +
+	`.*? on line (<\w+>)?\d+(</\w+>)?(<br />)?`)
+
+// withoutWarnings returns what a script itself has printed.
+func (a *Answer) withoutWarnings(text []byte) []byte {
+	if !a.mayDisplayError(text) {
+		return text
+	}
+	return trim(phpWarning.ReplaceAll(text, []byte(" ")))
+}

@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"unicode"
 	"unicode/utf8"
-
-	"golang.org/x/net/html/atom"
 )
 
 // Do not let these lists grow. On 399 model-labelled texts of public handlers, they kept three of four failures, and doubted
@@ -34,10 +32,15 @@ var (
 const judgedWords = 10
 
 var (
-	// phpWarning matches a report after which the script goes on, with or without html_errors.
-	phpWarning = regexp.MustCompile(`(?s)(<b>|PHP )?(Warning|Notice|Deprecated|Strict Standards)(</b>)?: .*? on line (<\w+>)?\d+(</\w+>)?`)
-	// zeroCount matches "no errors", "0 failed", "errors=0" and "Errors: 0", but not "Error: 0 rows" or "v1.0 failed".
-	zeroCount = regexp.MustCompile(`(?im)(^|[\s(>,;:=])(0|no) +` + counted + `|\b` + counted + ` *(= *0\b|: *0 *(\r?$|[,;)<]|\.(\s|$)))`)
+	// noTrouble matches a count of zero, but not an error code such as "Error: 0", nor "v1.0 failed".
+	noTrouble = regexp.MustCompile(`(?i)(^|[\s(>,;:=])(0|no) +` + counted + // no errors
+		`|\b(errors|failures|exceptions) *: *0\b` + // Errors: 0
+		`|\d[\s,;]+` + counted + ` *: *0\b` + // saved: 3, failed: 0
+		`|\b` + counted + `\]? *=>? *(0|false)\b`) // error=0, and PHP's [error] => 0
+	// fragmentStart matches how HTML without a page around it begins. Any other tag begins XML.
+	fragmentStart = regexp.MustCompile(`(?i)^<(p|b|i|br|hr|div|span|pre|h[1-6]|font|strong|em|center|ul|table)[\s/>]`)
+	// objectStart tells JSON from other texts in braces, such as a dictionary of Python.
+	objectStart = regexp.MustCompile(`^\{\s*["}]`)
 )
 
 const counted = `(err\w*|fail\w*|invalid|missing|bad|denied|exceptions?)`
@@ -72,34 +75,24 @@ func (v *vocabulary) find(word []byte) int {
 // reportsTrouble reports whether a body in plain text has a word of trouble before any word of success. That is any body but
 // a JSON object or list, XML or a web page, whatever its content type: Express, Flask and PHP call any text HTML.
 func (a *Answer) reportsTrouble(text []byte) bool {
-	if len(text) == 0 || text[0] == '{' {
+	if bytes.HasPrefix(text, []byte(`{"`)) {
 		return false
-	}
-	if bytes.Contains(text, []byte(" on line ")) {
-		text = phpWarning.ReplaceAll(text, []byte(" "))
 	}
 
 	// The later steps cost more, and an ordinary success needs none of them.
-	return beginsWithTrouble(text) && a.isPlainText(text) && beginsWithTrouble(zeroCount.ReplaceAll(text, []byte(" ")))
+	return beginsWithTrouble(text) && a.isPlainText(text) && beginsWithTrouble(noTrouble.ReplaceAll(text, []byte(" ")))
 }
 
-// lineBreaks matches what PHP prints around its warnings.
-var lineBreaks = regexp.MustCompile(`^(\s|<br ?/?>)*`)
-
 func (a *Answer) isPlainText(text []byte) bool {
-	text = text[len(lineBreaks.Find(text)):]
-
 	switch {
-	case hasPrefixFold(text, "{"):
+	case objectStart.Match(text), isWebPage(text):
 		return false
 	case hasPrefixFold(text, "["): // as does "[ERROR] no database"
 		return !a.IsCut && !json.Valid(text)
 	case hasPrefixFold(text, "<"):
-		name, _ := nextWord(text[1:])
-		isHTML := atom.Lookup(bytes.ToLower(name)) != 0
-		return isHTML && !isXML(text) && !isWebPage(text)
+		return fragmentStart.Match(text) && !isXML(text)
 	default:
-		return !isWebPage(text)
+		return true
 	}
 }
 

@@ -16,6 +16,7 @@ var texts = map[bool][]string{
 		"Can't connect", "Couldn’t save", "Order not saved", "Event type not handled", "Unauthorized", "No: wrong password",
 		"Ошибка", "Pedido INVÁLIDO", "保存失败，未完成", "❌ 17", "Order❌",
 		"<p class=\"ok saved\">Bad order</p>", "<B>Error</B>", "1 < 2 is false",
+		"Connection failed: 0", "Error: 0", "Error: 0, message: no gateway", "{'error': 'no database'}",
 		"10 errors", "Error: 0 rows", "v1.0 failed", "order 0 not found", "0 errors, but the upload failed",
 		"one two three four five six seven eight nine failed",
 		warning + "Query failed", plainWarning + "Query failed", "Warning: the database is not there",
@@ -28,6 +29,8 @@ var texts = map[bool][]string{
 		"one two three four five six seven eight nine ten failed",
 		`<p class="error">Booked</p>`, "<!-- not cached --><p>Booked</p>", "Booked <not",
 		`{"paid":false}`, `[false]`, `["not now"]`, `<?xml version="1.0"?><a>false</a>`, "<order><gift>false</gift></order>",
+		"<data><refunded>false</refunded></data>", "{\n\"paid\": false}",
+		"error=false&id=7", "Array ( [error] => 0 )", "rows: 3, failed: 0",
 		`<p xmlns="urn:shop">false</p>`, "<html>Please come again</html>",
 	},
 }

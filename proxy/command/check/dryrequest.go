@@ -124,7 +124,13 @@ func sendDryRequest(
 }
 
 func dryHints(client *forward.Client, cfg *forward.Config) hint.Setup {
-	return hint.Setup{Target: client.Target(), HasLongWork: cfg.LongWork(), HasBatches: cfg.Batches(), IsDryRequest: true}
+	return hint.Setup{
+		Target:       client.Target(),
+		HasLongWork:  cfg.LongWork(),
+		HasBatches:   cfg.Batches(),
+		StatusDone:   cfg.StatusDone,
+		IsDryRequest: true,
+	}
 }
 
 // suggestsOutage reports whether the service, or a load balancer in its place, has answered 503 or hung up.

@@ -138,6 +138,7 @@ func TestADryRequestThatLooksLikeAnErrorSaysWhatToSet(t *testing.T) {
 		"a page of long work": {200, page, "FORWARD_WORK_MAX=1h SIDECAR_ADDR=127.0.0.1:8087", []string{"did the work, let it answer 204"}},
 		"an error":            {200, echo, "", []string{"would be unknown", "If the service did the work, set FORWARD_DONE_TEXT"}},
 		"a text":              {200, "Not handled", "", []string{"reports trouble", "set FORWARD_STATUS_DONE=200-299"}},
+		"a text beside 409":   {200, "Not handled", "FORWARD_STATUS_DONE=200,409", []string{"set FORWARD_STATUS_DONE=200-299,409:"}},
 		"a listed text":       {200, "Not handled", "FORWARD_STATUS_DONE=200-299", []string{"a message would succeed ("}},
 		"406":                 {406, "", "", []string{"would be unknown", "put an Accept header"}},
 		"a listed echo":       {200, echo, "FORWARD_STATUS_DONE=200-299", []string{"a message would succeed ("}},

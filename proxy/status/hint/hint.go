@@ -23,6 +23,8 @@ type Setup struct {
 	HasSpokenHTTP bool // the port has answered in HTTP
 	IsDryRequest  bool // check has sent the request, with a sample
 
+	StatusDone forward.Statuses
+
 	// Retry500 is the setting that retries a 500, or "" where that is no advice.
 	Retry500 string
 
@@ -43,6 +45,7 @@ func NewSetup(cfg *forward.Config, target string) Setup {
 		HasLogin:            cfg.Login != nil,
 		HasLongWork:         cfg.LongWork(),
 		HasBatches:          cfg.Batches(),
+		StatusDone:          cfg.StatusDone,
 		Retry500:            settingThatRetries500(cfg),
 		IsDoubtfulRejection: cfg.IsDoubtfulRejection,
 		Timeout:             cfg.Timeout,

@@ -88,12 +88,17 @@ func (s Setup) ifWorkIsDone(doneText string) string {
 	return "If the service did the work, set FORWARD_DONE_TEXT to " + doneText
 }
 
-// allSuccesses returns the setting that lists every success. It leaves out the 202 that can accept a job.
+// allSuccesses returns FORWARD_STATUS_DONE with every 2xx. It leaves out the 202 that can accept a job.
 func (s Setup) allSuccesses() string {
+	setting := "FORWARD_STATUS_DONE=200-299"
 	if s.HasLongWork {
-		return "FORWARD_STATUS_DONE=200-201,203-299"
+		setting = "FORWARD_STATUS_DONE=200-201,203-299"
 	}
-	return "FORWARD_STATUS_DONE=200-299"
+
+	if others := s.StatusDone.Above2xx(); len(others) > 0 {
+		setting += "," + others.String()
+	}
+	return setting
 }
 
 // These are for a success whose exchange has not ended, which its status would hide.
