@@ -74,8 +74,8 @@
 // provably refuses plain HTTP or speaks another protocol. Every other request without a complete answer is Unknown,
 // because the service may have done the work.
 //
-// A request is written whole and at once. To learn beforehand whether a server still reads, a client would have to change the
-// shape or timing of its bytes, and some server depends on each.
+// A request is written at once, and up to 16 KiB of body in one write. To learn beforehand whether a server still reads, a
+// client would have to change the shape or timing of its bytes, and some server depends on each.
 //
 // Hanging up would abort the service's handler. So Post reads a successful answer to its end, even a long one. If that
 // answer comes before the request's body is sent, Post finishes sending it.

@@ -145,7 +145,9 @@ func TestTheSignOfStatusAndHeaders(t *testing.T) {
 }
 
 func TestAnOrdinarySuccessAllocatesNothing(t *testing.T) {
-	for _, body := range []string{"", "OK", "Booked<br>", "Order 17 is in the books", `[{"id":7}]`, `{"ok":true,"error":null,"order":{"paid":false,"errors":["late"]}}`} {
+	for _, body := range []string{
+		"", "OK", "Booked<br>", "Order 17 is in the books", `[{"id":7}]`, `{"ok":true,"error":null,"order":{"paid":false,"errors":["late"]}}`,
+	} {
 		answer := rawHeader(body, "Server: Caddy", "Via: 1.1 Caddy")
 
 		allocations := testing.AllocsPerRun(100, func() {

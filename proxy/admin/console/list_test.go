@@ -78,9 +78,9 @@ func TestTheCauseOfAMissingIDIsShownWhole(t *testing.T) {
 	const places = "the message has no ID where DEDUP_ID_FROM looks (json:/id)"
 
 	causes := map[string]string{
-		hint.MissingIDRemedy(""):       places,
-		hint.IDForEmptyBody:            places,
-		"json:/id: the value is blank": places + ": json:/id: the value is blank",
+		". " + hint.MissingIDRemedy(""):  places,
+		". " + hint.IDForEmptyBody:       places,
+		": json:/id: the value is blank": places + ": json:/id: the value is blank",
 	}
 
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
@@ -89,7 +89,7 @@ func TestTheCauseOfAMissingIDIsShownWhole(t *testing.T) {
 
 		for explanation, want := range causes {
 			dead := deadLetter("", "missing-id", []byte(explanation))
-			dead.Headers["x-rabbitonce-error"] = places + ": " + explanation
+			dead.Headers["x-rabbitonce-error"] = places + explanation
 			w.PublishTo(world.DeadLetterQueue, dead)
 
 			found := v.open(ordersPage + "&text=" + url.QueryEscape(explanation))

@@ -172,7 +172,7 @@ func TestAHealthPathThatNeedsTheDatabaseIsSuggested(t *testing.T) {
 	const limit = "check cannot tell whether a path needs it"
 
 	without := checkAnswering(t, 404, "", "", Options{})
-	must.Contain(t, without.String(), "set FORWARD_HEALTH_PATH to a route that fails while the database is down", limit)
+	must.Contain(t, without.String(), "let FORWARD_HEALTH_PATH name a route that fails while the database is down", limit)
 	must.Equal(t, "warns", false, without.Worst > levelInfo)
 
 	with := checkAnswering(t, 200, "", "FORWARD_HEALTH_PATH=/health", Options{}).String()

@@ -4,7 +4,7 @@ import "rabbitonce/forward"
 
 const (
 	requireDatabaseHealth = "without a health path that needs the service's database, each restart of that database " +
-		"makes dead letters. To hold the queue instead, set FORWARD_HEALTH_PATH to a route that fails while the database is down. " +
+		"makes dead letters. To hold the queue instead, let FORWARD_HEALTH_PATH name a route that fails while the database is down. " +
 		healthIsUnproven
 
 	doubtDatabaseHealth = "unless FORWARD_HEALTH_PATH needs the service's database, each restart of that database " +

@@ -65,7 +65,7 @@ func healthStatusRemedy(status int) string {
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
 		return "put the token or credentials that the service expects into FORWARD_HEADERS. If they expire, set FORWARD_LOGIN_URL"
 	case status == http.StatusNotFound, status == http.StatusMethodNotAllowed:
-		return "correct FORWARD_HEALTH_PATH: any path that answers GET will do. " +
+		return "correct FORWARD_HEALTH_PATH: name a route that answers GET and does no work, and so not the handler. " +
 			"If the service takes only POST, search with FORWARD_LOOKUP_BODY, and set FORWARD_HEALTH_PATH=lookup"
 	case status < http.StatusMultipleChoices:
 		return "look for a login or maintenance page at that path, or correct FORWARD_HEALTH_STATUS"

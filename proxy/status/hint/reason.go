@@ -10,7 +10,8 @@ const (
 	drainBeforeRestart = "If the service was restarted, run rabbitonce drain before each restart, and rabbitonce drain --undo after it " +
 		"(" + output.ManualAddress + "docs/3-run/operations.md#before-the-service-stops). Otherwise look in its log for a crash"
 
-	notAcceptable = "Read in its log why it cannot. If it needs another type than JSON, put an Accept header with that type into FORWARD_HEADERS"
+	notAcceptable = "Read in its log why it cannot. " +
+		"If it needs another type than JSON, put an Accept header with that type into FORWARD_HEADERS"
 )
 
 // ForDeadLetter returns the error of a request for its dead letter, which is where a team first meets an unknown outcome.
@@ -69,8 +70,9 @@ func (s Setup) ForFalseSuccess(why forward.Why) string {
 	case forward.WhyErrorBody:
 		return repairOrRetry + ". " + s.ifWorkIsDone(textInBody)
 	case forward.WhyTroubleText:
-		return repairOrRetry + ". If this text is a success, and the service never reports a failure with a 2xx, set " +
-			s.allSuccesses() + ": every error in the body of a 2xx then counts as done"
+		return repairOrRetry + ". If this text is a success, set " + s.allSuccesses() +
+			": a failure that gets a 2xx, as after PHP's die, is then lost. " +
+			"So do that only if there is none, or if each has FORWARD_FAIL_TEXT"
 	case forward.WhyEmptyFromProxy:
 		return "Check that a route of Caddy matches the host and path of FORWARD_URL. " +
 			"If the service did the work, let it answer 204, or use a newer Caddy, which adds Via. As a last resort, set " +
