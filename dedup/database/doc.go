@@ -9,6 +9,8 @@
 //     utf8mb4, UTC and a strict sql_mode.
 //   - A statement whose result is wrong on a replica must select [Conn.ReplicaTest] itself.
 //
+// [ParseSelect] and [Conn.Read] run a query that an operator has written.
+//
 // The server ends a statement that we have given up, so such statements do not pile up behind a lock. Errors of a
 // connection are an [*Error], and no error contains a password. The package has no pool, and no goroutine outlives a
 // closed connection for long.

@@ -178,6 +178,12 @@ func (p urlParts) mayHaveSplitPassword(params parameters) bool {
 	return strings.Contains(p.query, "@") && !loginInQuery
 }
 
+// IsURL reports whether text has the scheme of a supported database.
+func IsURL(text string) bool {
+	_, err := dialectOf(splitURL(text).scheme)
+	return err == nil
+}
+
 // dialectOf returns the dialect that a lower-case scheme names, or ErrScheme.
 func dialectOf(scheme string) (Dialect, error) {
 	switch {
