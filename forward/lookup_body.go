@@ -72,6 +72,10 @@ func (c *Config) bodyTerms() []string {
 
 // checkSearchRequest validates the search by POST, and the search as the health check.
 func (c *Config) checkSearchRequest() (problems []error) {
+	if c.HasQuery() {
+		return c.checkNoSearchRequest()
+	}
+
 	if c.HealthPath == healthByLookup && (c.LookupURL == "" || c.LookupText == "") {
 		problems = append(problems, errors.New("FORWARD_HEALTH_PATH is lookup, which needs a search: "+
 			"set FORWARD_LOOKUP_URL and FORWARD_LOOKUP_TEXT, or a path that starts with /"))

@@ -21,8 +21,8 @@ func (c *Config) checkDefaultPolicy(env *environment, q *Queue) {
 
 	switch {
 	case q.Forward.LookupText != "":
-		env.problem(name, "is required for queue %s, which has FORWARD_LOOKUP_TEXT: set lookup, or nothing is searched. "+
-			"If the search is meant for another queue, set deadletter for this one", q.Name)
+		env.problem(name, "is required for queue %s, which has %s: set lookup, or nothing is searched. "+
+			"If the search is meant for another queue, set deadletter for this one", q.Name, q.Forward.SearchSetting())
 	case q.Forward.Batches():
 		env.problem(name, "is required for queue %s, because with FORWARD_BATCH one crash would dead-letter whole batches: "+
 			"%s, or set table or lookup", q.Name, retry)

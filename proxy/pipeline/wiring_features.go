@@ -72,6 +72,7 @@ func (w *wiring) newSearch() *search.Resolver {
 	return search.NewResolver(search.Options{
 		Cfg:      w.cfg,
 		Client:   w.client,
+		Tables:   w.shared.Tables,
 		Pacer:    w.limiter.Pacer,
 		Memos:    w.memos(),
 		State:    flow.NewQuietDependency("search", slog.New(slog.DiscardHandler), up), // only its notice knows how grave a fault is

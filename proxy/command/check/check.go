@@ -40,6 +40,8 @@ type Options struct {
 	dryLostMark bool   // its file began with a byte order mark
 
 	hasInvalidSetting bool // its default has taken its place, so a request could do other work than intended
+
+	tables *table.Pool // set by Run
 }
 
 // SetDryRequest makes the check POST body to each service. "@FILE" reads the body from a file.
@@ -85,8 +87,8 @@ func Run(ctx context.Context, environ []string, version string, options Options)
 	options.hasInvalidSetting = len(options.EnvFileMistakes) > 0 || len(ofSettings) > 0
 
 	process := adminclient.Process{Environ: environ, Dial: options.Host.Dial}
-	tables := table.NewPool()
-	defer tables.Close()
+	options.tables = table.NewPool()
+	defer options.tables.Close()
 
 	checks := []checkFunc{
 		func() []finding { return checkConfig(cfg, problems) },
@@ -103,7 +105,7 @@ func Run(ctx context.Context, environ []string, version string, options Options)
 
 			return checkService(ctx, queue, options)
 		})
-		checks = append(checks, func() []finding { return checkTable(ctx, tables, queue) })
+		checks = append(checks, func() []finding { return checkTable(ctx, options.tables, queue) })
 	}
 	checks = append(checks, func() []finding { return checkConcurrency(cfg.Queues) })
 	checks = append(checks, func() []finding { return checkProcess(ctx, process, cfg) })

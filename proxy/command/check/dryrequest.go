@@ -24,12 +24,13 @@ import (
 
 // checkDryRequest sends body as a test message (--dry-request). If the queue has a search, it must find the work.
 func checkDryRequest(
-	ctx context.Context, subject findingSubject, client *forward.Client, queue *config.Queue, body []byte, pacer *pace.Pacer,
+	ctx context.Context, subject findingSubject, client *forward.Client, queue *config.Queue,
+	serviceSearch *search.Search, body []byte, pacer *pace.Pacer,
 ) []finding {
 	request := newDryRequest(queue, body)
 
 	if queue.Forward.Searches() {
-		proof := drySearch{subject: subject, client: client, queue: queue, search: search.New(client, queue), pacer: pacer}
+		proof := drySearch{subject: subject, client: client, queue: queue, search: serviceSearch, pacer: pacer, says: wordingFor(queue, body)}
 		return proof.run(ctx, request)
 	}
 
@@ -64,6 +65,11 @@ func newDryRequest(queue *config.Queue, body []byte) *forward.Request {
 		messageID = key // a search for {message-id} must not find an earlier check's work
 	}
 
+	idempotencyKey := key
+	if sampleID, hasID := queue.Dedup.IDFrom.Identify(id.Envelope{Body: body}); hasID && queue.Query.Shown == "id" {
+		idempotencyKey = sampleID.Value // the query's {id} must be what the service stores
+	}
+
 	return &forward.Request{
 		Queue:          queue.Name,
 		RoutingKey:     queue.Name,
@@ -73,7 +79,7 @@ func newDryRequest(queue *config.Queue, body []byte) *forward.Request {
 		Diagnose:       true,
 		KeepAnswer:     queue.ReplyTo.Enabled(), // an error is a valid reply
 		MessageID:      messageID,
-		IdempotencyKey: key,
+		IdempotencyKey: idempotencyKey,
 		RecordKey:      id.Key(queue.Dedup.Prefix, queue.Dedup.Consumer, id.ID{Value: key}),
 	}
 }

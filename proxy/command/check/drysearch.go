@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"rabbitonce/dedup/database"
 	"rabbitonce/forward"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/flow/pace"
@@ -21,12 +22,9 @@ const (
 	searchInterval = 250 * time.Millisecond
 )
 
-const indexRemedy = "use a search that reads the database (in Gitea, ISSUE_INDEXER_TYPE = db), " +
-	"or set FORWARD_ON_UNKNOWN=deadletter in place of the FORWARD_LOOKUP_* settings"
-
 // failedItemRemedy comes before any advice to count an answer as a success, because a service may store what it refuses.
 const failedItemRemedy = "look at that item in the service. If it has failed, like a declined payment, messages would be lost: " +
-	"let FORWARD_LOOKUP_URL leave out states that mean failure. Only if it has succeeded, "
+	"let %s leave out states that mean failure. Only if it has succeeded, "
 
 // drySearch proves the service's search with the work of the dry request.
 type drySearch struct {
@@ -35,6 +33,7 @@ type drySearch struct {
 	queue   *config.Queue
 	search  *search.Search
 	pacer   *pace.Pacer
+	says    searchWording
 }
 
 // run sends the dry request, and searches for its work before and after.
@@ -84,7 +83,8 @@ func (d drySearch) sendAndFind(ctx context.Context, request *forward.Request, te
 
 	if result.Outcome != forward.Done {
 		remedy := withoutOverlap(d.uncountedRemedy(result), result.Status, d.client, &d.queue.Forward)
-		verdict = d.subject.fail(verdict.Message.String()+", although the search finds its work", failedItemRemedy+remedy)
+		remedy = fmt.Sprintf(failedItemRemedy, d.says.filter) + remedy
+		verdict = d.subject.fail(verdict.Message.String()+", although the search finds its work", remedy)
 	}
 	return []finding{verdict, d.judgeFoundWork(ctx, terms, lag, beganLate)}
 }
@@ -129,24 +129,20 @@ func (d drySearch) judgeFoundWork(ctx context.Context, terms search.Terms, lag t
 	}
 
 	if lag > 0 {
-		problem := fmt.Sprintf("the search finds the dry request's work only after %s. "+
-			"An index that lags can lose entries in a crash, and their work would be repeated", lag.Round(time.Millisecond))
-		return d.subject.fail(problem, indexRemedy)
+		problem := fmt.Sprintf("the search finds the dry request's work only after %s. %s", lag.Round(time.Millisecond), d.says.lagging)
+		return d.subject.fail(problem, d.says.unlag)
 	}
 	if beganLate {
 		return d.subject.info("the search finds the dry request's work. The service's rate limit delayed the search, " +
 			"so check could not test whether it lags: make sure that it reads the database")
 	}
-	return d.subject.ok("the search finds the dry request's work at once. This test cannot vouch for a separate index, " +
-		"which may lose entries in a crash: make sure that the search reads the database")
+	return d.subject.ok("the search finds the dry request's work at once. %s", d.says.caveat)
 }
 
 func (d drySearch) missingWork() finding {
 	return d.subject.fail("the dry request counts as a success, but the search does not find its work",
 		"look in the service. If the work is missing, messages would be lost: set "+hint.AnyDoneText+". "+
-			"If it is there, let FORWARD_LOOKUP_URL list every state except those that mean failure, "+
-			"and search and show the field that holds FORWARD_LOOKUP_TEXT. "+
-			"If the search finds it later, "+indexRemedy)
+			"If it is there, "+d.says.widen+". If the search finds it later, "+d.says.unlag+d.says.aboutID)
 }
 
 // uncountedRemedy is for an answer that does not count as a success, although the work was done.
@@ -170,4 +166,10 @@ func (d drySearch) uncountedRemedy(result forward.Result) string {
 	return fmt.Sprintf("add %d to FORWARD_STATUS_UNKNOWN, and read in the service's log why it fails after its work", result.Status)
 }
 
-func (d drySearch) failure(err error) finding { return d.subject.fail(err.Error(), searchRemedy(err)) }
+func (d drySearch) failure(err error) finding {
+	remedy := searchRemedy(d.search, err)
+	if errors.Is(err, database.ErrMisfit) {
+		remedy += d.says.aboutID
+	}
+	return d.subject.fail(err.Error(), remedy)
+}

@@ -100,7 +100,7 @@ func checkHealthNeedsLogin(ctx context.Context, subject findingSubject, client *
 		return []finding{subject.ok("the health path fails without the login (%d), so the queue waits when the login ends", status)}
 	case cfg.HealthPath == proxyprobe.HealthByLookup:
 		return []finding{subject.warn(problem, "set FORWARD_FAIL_TEXT to a text that only the service's errors have, or "+remedy)}
-	case cfg.Searches(), cfg.DoneText != "": // both rely on the health path to notice a login page
+	case cfg.Searches() && !cfg.HasQuery(), cfg.DoneText != "": // both rely on the health path to notice a login page
 		return []finding{subject.warn(problem, remedy)}
 	case cookieHeader.MatchString(cfg.Headers): // unlike an API key, a cookie usually ends
 		return []finding{subject.warn(problem, remedy)}

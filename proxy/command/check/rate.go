@@ -52,9 +52,9 @@ type searchStatusError interface {
 }
 
 // searchRemedy returns the advice for a search that has failed with err.
-func searchRemedy(err error) string {
+func searchRemedy(serviceSearch *search.Search, err error) string {
 	if answered, ok := errors.AsType[searchStatusError](err); ok {
-		return orRateLimit(search.Remedy(err), answered.SearchStatus())
+		return orRateLimit(serviceSearch.Remedy(err), answered.SearchStatus())
 	}
-	return search.Remedy(err)
+	return serviceSearch.Remedy(err)
 }

@@ -51,11 +51,18 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 		findings = append(findings, describeLongWork(subject, cfg))
 	}
 
+	serviceSearch := search.New(client, &queue, options.tables)
 	if cfg.Searches() {
-		probed := checkSearch(ctx, subject, search.New(client, &queue))
-		probed = quoting(client.Quotes().Search, probed)
-		findings = append(findings, probed)
-		if probed.Level == levelFail {
+		var probed []finding
+		if cfg.HasQuery() {
+			probed = checkQuery(ctx, subject, serviceSearch)
+		} else {
+			result := checkSearch(ctx, subject, serviceSearch)
+			probed = []finding{quoting(client.Quotes().Search, result)}
+		}
+
+		findings = append(findings, probed...)
+		if probed[0].Level == levelFail {
 			return findings
 		}
 	}
@@ -78,7 +85,7 @@ func checkService(ctx context.Context, queue config.Queue, options Options) []fi
 		findings = append(findings, checkHealthNeedsLogin(ctx, subject, client, cfg)...)
 		findings = append(findings, checkBody(ctx, subject, &queue, options.dryBody)...)
 		findings = append(findings, checkSampleIsMissing(ctx, subject, client, &queue, options.dryBody)...)
-		findings = append(findings, checkDryRequest(ctx, subject, client, &queue, options.dryBody, pacer)...)
+		findings = append(findings, checkDryRequest(ctx, subject, client, &queue, serviceSearch, options.dryBody, pacer)...)
 	}
 	return findings
 }
@@ -122,9 +129,9 @@ func checkSearch(ctx context.Context, subject findingSubject, serviceSearch *sea
 
 	switch {
 	case errors.Is(err, search.ErrEchoes):
-		return subject.fail(err.Error(), searchRemedy(err))
+		return subject.fail(err.Error(), searchRemedy(serviceSearch, err))
 	case err != nil:
-		return subject.warn(err.Error(), searchRemedy(err))
+		return subject.warn(err.Error(), searchRemedy(serviceSearch, err))
 	}
 	return subject.ok("the search does not find a made-up message (--dry-request tests that it finds real work)")
 }

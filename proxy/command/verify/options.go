@@ -151,7 +151,7 @@ func (o Options) queueSettings(flag, url string) (config.Queue, error) {
 	case queue.Forward.Login != nil:
 		return queue, errors.New("verify does not log in, because FORWARD_LOGIN_URL may lead to production: " +
 			"unset FORWARD_LOGIN_* for this run, and write a token of the test system in place of {login-token} or {login-cookies}")
-	case queue.Forward.LookupBody != nil, queue.Forward.HealthPath == proxyprobe.HealthByLookup:
+	case queue.Forward.LookupBody != nil, queue.Forward.HasQuery(), queue.Forward.HealthPath == proxyprobe.HealthByLookup:
 		return queue, errors.New("verify cannot test a search: use check --dry-request for that. " +
 			"If the handler also has an inbox, unset FORWARD_LOOKUP_* and FORWARD_HEALTH_PATH for this run")
 	case queue.Forward.LookupText != "":

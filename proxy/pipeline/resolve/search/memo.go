@@ -22,6 +22,10 @@ func (s *Search) memoNames(cfg *forward.Config) []string {
 		_, path, _ = strings.Cut(afterScheme, "/")
 	}
 
+	if query, isSQL := s.transport.(*sqlTransport); isSQL {
+		path = query.scope()
+	}
+
 	settings := append([]string{path, cfg.LookupText}, s.names...)
 	digest := sha256.Sum256([]byte(strings.Join(settings, "\x00")))
 

@@ -29,7 +29,7 @@ func newSearch(t *testing.T, path, text string) *Search {
 	client, err := forward.New(queue.Forward, queue.Name)
 	must.Succeed(t, err)
 	t.Cleanup(client.Close)
-	return New(client, &queue)
+	return New(client, &queue, nil)
 }
 
 func TestAMadeUpMessageResemblesItsModel(t *testing.T) {
@@ -66,7 +66,7 @@ func TestOnlyTheMarkIsFoundInCapitals(t *testing.T) {
 		"REF=" + capitals + ",[order-a]":              false,
 		"ref=" + forward.Mark("other") + ",[order-a]": false,
 	} {
-		must.Equal(t, answer, want, s.shows([]byte(answer), terms))
+		must.Equal(t, answer, want, httpTransport{client: s.client}.shows([]byte(answer), terms))
 	}
 }
 

@@ -57,7 +57,7 @@ func (r *Resolver) Admit(ctx context.Context) error {
 	err := r.search.sentBy(sendOnce, sendOnce).Probe(ctx) // as part of the health check
 	r.report(ctx, err)
 	if errors.Is(err, ErrEchoes) {
-		return echoError{withRemedy(err)}
+		return echoError{r.withRemedy(err)}
 	}
 
 	r.admitted.Store(true)
@@ -264,7 +264,7 @@ func (r *Resolver) report(ctx context.Context, err error) {
 	switch {
 	case ctx.Err() != nil, errors.Is(err, errLags), errors.Is(err, errAnswerChanged), isPostponed(err): // says nothing yet
 	case err != nil:
-		r.opts.State.Down(withRemedy(err))
+		r.opts.State.Down(r.withRemedy(err))
 		r.opts.NoteChange()
 	default:
 		r.opts.State.Up()
@@ -291,4 +291,6 @@ func (r *Resolver) AddStatus(s *status.Queue) {
 	}
 }
 
-func withRemedy(err error) error { return fmt.Errorf("%w; %s", err, Remedy(err)) }
+func (r *Resolver) withRemedy(err error) error {
+	return fmt.Errorf("%w; %s", err, r.search.Remedy(err))
+}
