@@ -9,6 +9,7 @@
  *   flagged          no unflagged POST after one whose outcome is not recorded as known
  *   second_unknown   deadletter: no POST after one whose outcome is not recorded as known, unless an operator opened the record
  *   once_only        lookup: no POST after the work was done
+ *                    search: the work is saved at most once
  *   letter_final     no POST between a letter and the ack of its delivery, unless the letter was put back
  *   not_blamed       a lost reply alone makes no outcome unknown
  *   settles          once faults end every delivery is settled, and the work is done or its letter is there

@@ -229,8 +229,6 @@ inline hand_over() {
 #define PAGE_IS_EXEMPT true
 #elif defined(EXEMPTS_NONE)
 #define PAGE_IS_EXEMPT false
-#elif defined(PROVISIONAL)
-#define PAGE_IS_EXEMPT (my.unknowns > 1)
 #else
 #define PAGE_IS_EXEMPT (my.unknowns > 0)
 #endif
