@@ -3,6 +3,7 @@ package command
 import (
 	"cmp"
 	"fmt"
+	"time"
 
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/deadletters"
@@ -18,7 +19,13 @@ func (c *deadLetterCall) printHowToDecide(count int) {
 		return
 	}
 
-	c.printf("\n%d dead letter(s) have an unknown outcome. Decide about each, by the NAME that the list shows:\n", count)
+	c.printf("\n%d dead letter(s) have an unknown outcome. ", count)
+	if c.queue.RetryGuard().Searches {
+		options := c.listedOptions(cmp.Or(c.selector.Until, time.Now()))
+		c.printf("%s\nIf that goes for all: %s\nOtherwise: ", failure.RetryIfNotFound, c.commandFor("retry", options...))
+	}
+
+	c.printf("Decide about each, by the NAME that the list shows:\n")
 	c.printf("%s", c.howToDecide("NAME"))
 
 	if count > 1 {

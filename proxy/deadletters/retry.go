@@ -31,9 +31,14 @@ func (q *Queue) DefaultRate() float64 { return DefaultRate(q.settings) }
 func (q *Queue) RetryGuard() letter.Guard {
 	policy := q.settings.Forward.OnUnknown
 
-	// Under the other policies, a replica asks before it sends an unknown outcome again, or the service skips repeats.
-	guard := letter.Guard{Conflicts: true, UnknownOutcomes: policy == forward.UnknownDeadLetter, Ordered: q.settings.Ordering.Enabled()}
-	guard.MinAge = q.settings.Forward.Timeout
+	guard := letter.Guard{Conflicts: true, Searches: q.settings.Forward.Searches(), Ordered: q.settings.Ordering.Enabled()}
+
+	// A search cannot see a request that still runs. Under the other policies, a replica asks before it sends an unknown
+	// outcome again, or the service skips repeats.
+	guard.UnknownOutcomes = policy == forward.UnknownDeadLetter || guard.Searches
+	if !guard.Searches { // with a search, a dead letter follows the deadline of its request
+		guard.MinAge = q.settings.Forward.Timeout
+	}
 	if policy == forward.UnknownDeadLetter || policy == forward.UnknownLookup {
 		guard.MaxAge = q.settings.Dedup.Retention
 	}

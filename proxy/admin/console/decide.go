@@ -42,6 +42,7 @@ func (q *queue) actionForFinishedWork() bulkAction {
 // howToDecide gives the advice that the commands print, for a list of count dead letters.
 func (s selection) howToDecide(count int) g.Node {
 	return h.Section(h.Class("notice warning"),
+		g.If(s.queue.deadLetters.RetryGuard().Searches, h.P(g.Text(failure.RetryIfNotFound+" For any other:"))),
 		h.P(g.Text(failure.LookInTheService)),
 		h.Ul(
 			h.Li(g.Text("If the work is there: "), h.B(g.Text(s.queue.actionForFinishedWork().label))),

@@ -51,6 +51,7 @@ const (
 type Guard struct {
 	Conflicts       bool
 	UnknownOutcomes bool
+	Searches        bool          // a retry searches first, which changes only the advice
 	MaxAge          time.Duration // 0 allows any age
 	StoreLoss       StoreLoss     // with MaxAge, an earlier dead letter is old too
 	MinAge          time.Duration // of an unknown outcome
@@ -142,8 +143,7 @@ func (g Guard) Explain(counts map[Doubt]int, reasons []string) []LeftOut {
 	}
 
 	all := []LeftOut{
-		byReason(DoubtUnknownOutcome, "The service may have done their work. "+failure.LookInTheService+
-			" Mark each as done if it is there, and "+g.howToRetry()+" if it is missing"),
+		byReason(DoubtUnknownOutcome, g.adviseOnUnknownOutcomes()),
 		{Doubt: DoubtRecent, Advice: "Their outcome became unknown less than FORWARD_TIMEOUT (" + output.Duration(g.MinAge) + ") ago, " +
 			"perhaps through an earlier retry. " + failure.LookInTheService + " Do not rely on an earlier look"},
 		{Doubt: DoubtSharedID, Advice: "Their outcome is unknown, and other dead letters have the same ID: " +
@@ -164,6 +164,14 @@ func (g Guard) Explain(counts map[Doubt]int, reasons []string) []LeftOut {
 		all[i].Count = counts[all[i].Doubt]
 	}
 	return slices.DeleteFunc(all, func(l LeftOut) bool { return l.Count == 0 })
+}
+
+func (g Guard) adviseOnUnknownOutcomes() string {
+	look := failure.LookInTheService + " Mark each as done if it is there, and " + g.howToRetry() + " if it is missing"
+	if g.Searches {
+		return "The service may still save their work. " + failure.RetryIfNotFound + " For any other: " + look
+	}
+	return "The service may have done their work. " + look
 }
 
 func (g Guard) explainOld() LeftOut {
