@@ -179,7 +179,7 @@ func (q *Queue) checkEditable(dead republish.DeadLetter, stored recordLookup) er
 	case notFound && q.bothIDsAreHashes(stored.id, dead):
 		return refusef(hashedMarkRefusal)
 
-	case endedUnknown || recordedUnknown && !notFound:
+	case (endedUnknown || recordedUnknown) && !notFound:
 		return q.refuseUnknownOutcome(dead, stored)
 
 	case stored.hasState(dedup.StateWaiting):

@@ -56,7 +56,7 @@ func (s *Slot) checkHeldBack() error {
 }
 
 // LendTurn lets calls, such as a health check, use the slot's turn of FORWARD_RATE, and waits for the next. No other
-// message passes meanwhile. It fails like Admit. The slot must have a turn.
+// message passes meanwhile. It fails like Admit. Under a rate, the slot must have a turn.
 func (s *Slot) LendTurn(ctx context.Context, calls func(context.Context)) error {
 	if err := s.limiter.Pacer.Lend(ctx, calls); err != nil {
 		return err

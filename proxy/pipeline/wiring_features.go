@@ -62,6 +62,14 @@ func (w *wiring) resolver() delivery.Resolver {
 	return resolve.Lookup{Service: w.service, ReadsOwnItem: forward.LooksUpOwnItem(&w.cfg.Forward, w.cfg.Dedup.IDFrom.String())}
 }
 
+// witnesses returns the queue's search, or nil.
+func (w *wiring) witnesses() delivery.Witnesses {
+	if w.search == nil {
+		return nil
+	}
+	return w.search
+}
+
 // newSearch returns the part that finds work with the service's own search (FORWARD_LOOKUP_TEXT).
 func (w *wiring) newSearch() *search.Resolver {
 	if !w.cfg.Forward.Searches() {

@@ -94,6 +94,8 @@ type Queue struct {
 
 	LastRepeatAfterTakeover *time.Time `json:"last_repeat_after_takeover,omitempty"` // nil until a message is resent after a crash
 
+	SearchUntested Untested `json:"-"` // if that is the fault in Search
+
 	SlowResend *SlowResend  `json:"-"` // nil until a search may have missed work
 	Setup      hint.Setup   `json:"-"` // for the advice on unknown outcomes
 	Drops      drops.Report `json:"-"` // by the queue's TTL or length limit

@@ -175,9 +175,14 @@ func (p *Pacer) cancelBooking() {
 	p.afterHolder = time.Time{}
 }
 
-// Lend lets calls use the time of the turn's holder, and then waits for another. The caller must have the turn, and
-// keeps it even after an error.
+// Lend lets calls use the time of the turn's holder, and then waits for another. Unless the rate is unlimited, the caller
+// must have the turn, and keeps it even after an error.
 func (p *Pacer) Lend(ctx context.Context, calls func(context.Context)) error {
+	if p.interval == 0 {
+		calls(ctx)
+		return nil
+	}
+
 	p.cancelBooking()
 	calls(ctx)
 

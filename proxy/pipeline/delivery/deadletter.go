@@ -3,6 +3,7 @@ package delivery
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"rabbitonce/dedup"
@@ -34,7 +35,7 @@ func (a *Attempt) deadLetter(reason dedup.Reason, result *forward.Result) messag
 
 	deadLetter := a.newDeadLetter(reason, result)
 	deadLetter.KeepRecord = a.Claim.Record.EverUnknown || outcomeUnknown // the work may be done: keep stopping duplicates
-	deadLetter.NotFound = a.searchedInVain(reason)
+	deadLetter.NotFound = a.searchedInVain()
 
 	if err := d.Records.markDead(a.AbortCtx, a.Claim.Lease, reason, deadLetter.DeadID, outcomeUnknown); err != nil {
 		if outcomeUnknown { // the store may have lost the record, and the next claim would then be that of a new ID
@@ -68,6 +69,7 @@ func (a *Attempt) newDeadLetter(reason dedup.Reason, result *forward.Result) mes
 	} else {
 		a.addLastAnswer(&deadLetter)
 		a.explainMissingAnswer(&deadLetter)
+		a.explainSearch(&deadLetter)
 	}
 
 	if a.missesSearch() {
@@ -118,13 +120,7 @@ func (a *Attempt) deadLetterUnlessDone(reason dedup.Reason, result forward.Resul
 func (a *Attempt) republishUnlessDone(dead FinalRecord) message.Next {
 	d := a.deliverer
 
-	// A second unknown outcome would wait for a witness. But no resend follows a rejection.
-	inQuestion := dead.Record
-	if inQuestion.Reason == dedup.ReasonRejected {
-		inQuestion.Unknown = min(inQuestion.Unknown, 1)
-	}
-
-	finding := a.askBeforeDeadLetter(inQuestion)
+	finding := a.askBeforeDeadLetter(dead.Record)
 	found := finding == forward.FoundDone
 	objection := a.objectionToFoundWork(dead.Record)
 	if found && objection == nil {
@@ -133,10 +129,13 @@ func (a *Attempt) republishUnlessDone(dead FinalRecord) message.Next {
 
 	inconclusive := finding != forward.NeverDone && !found
 	if inconclusive && time.Since(dead.Record.FirstClaimed) <= d.Cfg.Retry.MaxAge {
+		if postponed, ok := errors.AsType[Postponed](a.lookupErr); ok {
+			return a.waitForRoom(postponed.Delay)
+		}
 		return retry.AfterLookup(d.Cfg, a.Message)
 	}
 
-	if !dead.FromOwnJob { // the delivery that started the job is no duplicate
+	if !dead.FromOwnJob && !a.Message.HasLastAnswer() { // the delivery that made the request is no duplicate
 		d.Telemetry.CountDuplicate(telemetry.DuplicateDead)
 	}
 
@@ -146,11 +145,12 @@ func (a *Attempt) republishUnlessDone(dead FinalRecord) message.Next {
 		Attempts:   dead.Record.Attempts,
 		FirstSeen:  dead.Record.FirstClaimed,
 		KeepRecord: dead.Record.EverUnknown,
-		NotFound:   a.searchedInVain(dead.Record.Reason),
+		NotFound:   a.searchedInVain(),
 		Response:   dead.Report,
 	}
 	a.addLastAnswer(&deadLetter)
 	a.explainMissingAnswer(&deadLetter)
+	a.explainSearch(&deadLetter)
 	if found {
 		deadLetter.Problem = objection.Error()
 	}
@@ -182,6 +182,7 @@ func (a *Attempt) recordFoundWork() message.Next {
 
 	d.logFoundDone(m)
 	d.CountSuccess(m.Key)
+	d.reply(a)
 	return message.Ack(message.Done)
 }
 

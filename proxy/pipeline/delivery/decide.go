@@ -24,6 +24,7 @@ const (
 	StepSucceed    Step = "succeed"     // record `done`, then ack
 	StepRelease    Step = "release"     // nothing was sent: release the claim
 	StepLookup     Step = "lookup"      // claimed after an unknown outcome: ask the resolver first
+	StepSearch     Step = "search"      // record `dead`, and publish the dead letter unless a search finds the work
 )
 
 // Decision is a step with its parameters.
@@ -59,7 +60,6 @@ type rules struct {
 	onUnknown  forward.UnknownPolicy
 	unknownMax int
 	longWork   bool
-	searches   bool
 
 	// Facts about one claim, set only with a provisional resolver:
 	redriven     bool // the message is a redriven dead letter, whose record of an unknown outcome may have expired
@@ -78,25 +78,15 @@ func rulesOf(cfg *config.Queue) rules {
 		onUnknown:  cfg.Forward.OnUnknown,
 		unknownMax: cfg.Forward.UnknownMax,
 		longWork:   cfg.Forward.LongWork(),
-		searches:   cfg.Forward.Searches(),
 	}
 }
 
 // exemptsUnknown reports whether an unknown outcome is exempt from FORWARD_UNKNOWN_MAX and RETRY_MAX_ATTEMPTS. A page
 // that answers in the service's place, or an outage that no probe can see, must not cause a dead letter before
-// RETRY_MAX_AGE.
+// RETRY_MAX_AGE. The first always counts, because that flags the repeats.
 func (r rules) exemptsUnknown(record dedup.Record) bool {
 	maybeOutage := r.cause == CauseHidden || r.cause == CauseOtherPage
-	return maybeOutage && record.Unknown >= r.neverExempt()
-}
-
-// neverExempt returns how many of a message's unknown outcomes always count. Counting the first flags the repeats.
-// Counting the second tells a search without a witness that its one resend is used up.
-func (r rules) neverExempt() int {
-	if r.searches {
-		return 2
-	}
-	return 1
+	return maybeOutage && record.Unknown > 0
 }
 
 // decideClaim decides what follows the store's answer to a claim.

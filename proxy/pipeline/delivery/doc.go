@@ -14,7 +14,8 @@
 //
 //   - deadletter.go: a message that is given up. To add a reason for that, see dedup/reason.go.
 //   - unknown.go: a request with an unknown outcome.
-//   - lookup.go: asking the service about such a request. A search adds slowrequest.go, doubtful.go and correction.go.
+//   - lookup.go: asking the service about such a request. A search adds slowrequest.go, witnesses.go, doubtful.go and
+//     correction.go.
 //   - searchoff.go: a redrive after the search is turned off.
 //   - interrupted.go: a shutdown, a pause or a lost session.
 //   - memo.go: what the store keeps of a message besides its record.
@@ -30,8 +31,7 @@
 //
 // A login or maintenance page can answer for the service, which is an unknown outcome. If FORWARD_ON_UNKNOWN sends the
 // message again, the page uses up an attempt only if it is the message's first unknown outcome. That one must count,
-// because it flags the repeats. With a search the second counts too, which ends the resends if there is no recent
-// success to test the search on.
+// because it flags the repeats.
 //
 // If that was the last attempt, the replica notes one extra attempt in the store before it records the wait
 // (extra_attempt.go). That attempt is claimed and flagged like any other.

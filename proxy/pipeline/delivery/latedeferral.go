@@ -10,6 +10,10 @@ import (
 // A late deferral has an unknown outcome, but may just as well come from a service that is busy. If a resolver can tell,
 // the deferral therefore keeps its delay, and causes no dead letter before RETRY_MAX_AGE.
 func (a *Attempt) decideAnswer(result forward.Result) Decision {
+	if a.forbidsResend(result) {
+		return Decision{Step: StepSearch}
+	}
+
 	record := a.Claim.Record
 	rules := a.rules()
 

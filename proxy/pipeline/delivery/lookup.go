@@ -12,6 +12,7 @@ import (
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/pipeline/message"
 	"rabbitonce/proxy/pipeline/retry"
+	"rabbitonce/proxy/status/failure"
 	"rabbitonce/proxy/status/unknown"
 )
 
@@ -43,7 +44,10 @@ func (a *Attempt) lookUp() message.Next {
 	a.deliverer.Log.Debug("looked up", "id", a.Message.LogID(), "finding", finding.String(), "error", output.ErrText(err))
 
 	if errors.Is(err, ErrBlocksWitness) {
-		return a.deadLetter(dedup.ReasonUnknownOutcome, nil) // with the last answer, which says what is invalid
+		if wait := a.unrecordedWait(); wait > 0 { // the search may yet find the work
+			return a.awaitLateCommit(wait)
+		}
+		return a.deadLetter(dedup.ReasonUnknownOutcome, nil) // with the last answer, which may say what is invalid
 	}
 	if errors.Is(err, ErrUnresolvable) {
 		unsent := forward.Result{Outcome: forward.Reject, Err: err}
@@ -114,17 +118,37 @@ func (a *Attempt) askUnderLease() (forward.Finding, error) {
 
 // resolve puts a question to the resolver, and notes what the service has answered.
 func (a *Attempt) resolve(ctx context.Context, question Question) (forward.Finding, error) {
-	question.Rejected = a.rejections.count > 0
-
 	finding, err := a.deliverer.Resolver.Resolve(ctx, a.DrainCtx, question)
 	a.foundNothing = finding == forward.NeverDone && err == nil
+	a.lookupErr = err
 	return finding, err
 }
 
-// searchedInVain reports whether a search has just found no work, so that a dead letter for this reason may be corrected.
-// The reason unknown-outcome says that the doubt remains.
-func (a *Attempt) searchedInVain(reason dedup.Reason) bool {
-	return a.foundNothing && a.deliverer.Cfg.Forward.Searches() && reason != dedup.ReasonUnknownOutcome
+// searchedInVain reports whether a search has just found no work, so that a dead letter may be corrected.
+func (a *Attempt) searchedInVain() bool {
+	return a.foundNothing && a.deliverer.Cfg.Forward.Searches()
+}
+
+// explainSearch adds to the error of an unknown outcome what the search has made of it, and so what an operator must do.
+func (a *Attempt) explainSearch(deadLetter *message.DeadLetter) {
+	if deadLetter.Reason != dedup.ReasonUnknownOutcome || !a.deliverer.Cfg.Forward.Searches() {
+		return
+	}
+
+	var advice string
+	switch {
+	case a.foundNothing:
+		advice = failure.RetryAfterLock
+	case a.lookupErr != nil:
+		advice = "look in the service before you retry it, because the search cannot tell: " + output.ErrText(a.lookupErr)
+	default:
+		return
+	}
+
+	if deadLetter.Problem != "" {
+		advice = deadLetter.Problem + "; " + advice
+	}
+	deadLetter.Problem = advice
 }
 
 // afterNeverDone records that the service never did the work, and claims again with the same token in order to POST.

@@ -10,7 +10,8 @@ import (
 
 // Under FORWARD_RATE, a health check or login before a POST needs a turn of its own, so the POST must wait for the next.
 // It waits without its claim, because a crash under a claim makes the outcome of an unsent message unknown. Only the
-// claim shows whether there will be a POST at all, so it is released and made again.
+// claim shows whether there will be a POST at all, so it is released and made again. The same goes, at any rate, for
+// the search before a request (witnesses.go).
 
 // maxPreparations of one attempt: a health check, and a login that has come due meanwhile. A session or a sign of life
 // that does not last for one interval would call for more without end.
@@ -30,8 +31,14 @@ func (a *Attempt) checkPrepared(state RetryState) error {
 		return nil
 	}
 
+	if a.needsLook() {
+		a.preparation = a.lookBefore
+		return errUnprepared
+	}
+
 	a.preparation = a.deliverer.Outages.Preparation(state)
 	if a.preparation != nil {
+		a.preparations++
 		return errUnprepared
 	}
 	return nil
@@ -41,7 +48,6 @@ func (a *Attempt) checkPrepared(state RetryState) error {
 // keeps its place in the line. Any claim is already released.
 func (a *Attempt) prepareAndRestart() message.Next {
 	d := a.deliverer
-	a.preparations++
 
 	if err := a.pacedSlot().LendTurn(a.DrainCtx, a.preparation); err != nil {
 		return d.Waits.AfterSlotError(a.DrainCtx, a.Message, err)

@@ -29,6 +29,8 @@ func (a *Attempt) RecordAnswer(result forward.Result) message.Next {
 		return message.Again()
 	case StepDeadLetter:
 		return a.deadLetterUnlessDone(decision.Reason, result)
+	case StepSearch:
+		return a.recordSlowRequest(result)
 	default:
 		return a.recordRetry(decision, result)
 	}

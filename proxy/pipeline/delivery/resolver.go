@@ -3,6 +3,7 @@ package delivery
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"rabbitonce/dedup"
@@ -27,9 +28,9 @@ type Resolver interface {
 // dead-lettered without a wait.
 var ErrUnresolvable = errors.New("the outcome stays unknown")
 
-// ErrBlocksWitness is wrapped along with ErrUnresolvable if a search cannot be tested before a message succeeds, and
-// under ORDERING none can succeed before this rejected one has ended.
-var ErrBlocksWitness = errors.New("no success is known to test the search with, and the message holds those behind it")
+// ErrBlocksWitness is wrapped if a search cannot be tested before a message succeeds, and under ORDERING none can succeed
+// before this one has ended. It wraps ErrUnresolvable.
+var ErrBlocksWitness = fmt.Errorf("%w, because the message holds those behind it", ErrUnresolvable)
 
 // Postponed is the error of a search that must wait for other searches or for the service's rate limit. It is no fault.
 type Postponed struct {
@@ -44,5 +45,4 @@ type Question struct {
 	Record      dedup.Record
 	Requests    int   // how many requests of the record the question covers, from the first
 	SilentSince int64 // in Unix milliseconds; changes when a job reports again
-	Rejected    bool  // the latest request ended with a doubtful rejection
 }

@@ -78,6 +78,7 @@ func (a *Attempt) send(post Post, attemptNumber int, outcomeUnknown bool) forwar
 		result = post(a.AbortCtx, a.Message, request)
 		a.answer = result.Answer
 		a.requestTook = result.Elapsed
+		a.offerAsWitness(request, result)
 	}
 
 	cause := d.Outages.Explain(a.DrainCtx, result, began)

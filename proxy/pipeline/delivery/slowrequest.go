@@ -12,14 +12,17 @@ import (
 )
 
 // A search cannot see a request that is still running. A slow request is likely to go on, for example because it waits
-// for a lock, whoever has ended it and however. So its record stays waiting beyond the request's deadline, which holds
-// back every copy of the message.
+// for a lock, whoever has ended it and however. Nothing can prove that it has ended, so an empty search never resends it.
+// No record can say "slow", so it is marked dead at once, which binds every copy of the message and every release. Its
+// dead letter is published after an extra wait, unless the search has found the work by then.
 //
-// The message that made the request still searches at the deadline, without a claim. That early search can only end it
+// In two cases the message is sent again after that wait, and slowresend.go reports the risk. Under ORDERING, a dead
+// letter would break the order, so the record only waits. After a crash, nobody knows whether the request was slow.
+//
+// The message that made the request also searches at the deadline, without a claim. That early search can only end it
 // as done.
 //
-// No error shortens the wait before a search, because a gateway can fail promptly while the work goes on. A dead letter
-// after each timeout would be safe too, but one bad node would then make dead letters of half the queue.
+// No error shortens the wait before a search, because a gateway can fail promptly while the work goes on.
 const (
 	// After a slow request, the record waits extraTimeouts times FORWARD_TIMEOUT past the deadline, at most maxExtraWait.
 	extraTimeouts = 3
@@ -45,6 +48,49 @@ func (a *Attempt) mayCommitLate(result forward.Result) bool {
 
 func (a *Attempt) wasSlow(result forward.Result) bool {
 	return a.requestTook >= forward.SlowRequest || errors.Is(result.Err, forward.ErrTimeout)
+}
+
+// awaitsSlowRequestsAsDead reports whether the queue ends a slow request by its search or by a dead letter.
+func (d *Deliverer) awaitsSlowRequestsAsDead() bool {
+	return d.extraWait() > 0 && !d.Cfg.Ordering.Enabled()
+}
+
+// forbidsResend reports whether only an operator may send the message again after this result.
+func (a *Attempt) forbidsResend(result forward.Result) bool {
+	return result.Outcome == forward.Unknown && a.wasSlow(result) && a.deliverer.awaitsSlowRequestsAsDead()
+}
+
+// recordSlowRequest marks the record dead, and lets the message wait for its early search.
+func (a *Attempt) recordSlowRequest(result forward.Result) message.Next {
+	d := a.deliverer
+	m := a.Message
+
+	untilDeadline := max(a.Claim.Lease.DeadlineLeft(), 0) + retry.ClockSlack
+	untilDeadLetter := untilDeadline + d.extraWait()
+	m.SetEarlySearch(time.Now().Add(untilDeadline))
+	m.InDoubt = true
+
+	a.noteRetry(result, a.Claim.Record, untilDeadLetter)
+	d.Telemetry.WillRetry(m, a.Claim, result, dedup.WaitUnknown)
+	d.Telemetry.Failures.Add(m, a.Claim.Record.Attempts, failure.OfRequest(result), result.Response(), untilDeadLetter)
+
+	const outcomeUnknown = true
+	if err := d.Records.markDead(a.AbortCtx, a.Claim.Lease, dedup.ReasonUnknownOutcome, dedup.NewDeadID(), outcomeUnknown); err != nil {
+		return a.afterFailedWrite(err)
+	}
+	return message.Wait(untilDeadline)
+}
+
+// untilDeadLetter returns how long the dead record that the claim has found still awaits a late commit. The result is not
+// positive for any other claim. The record does not say why its outcome is unknown, so any such record waits.
+func (a *Attempt) untilDeadLetter() time.Duration {
+	d := a.deliverer
+	dead := a.Claim.Record
+
+	if a.Claim.Verdict != dedup.Dead || dead.Reason != dedup.ReasonUnknownOutcome || !d.awaitsSlowRequestsAsDead() {
+		return 0
+	}
+	return dead.NotBefore.Add(d.extraWait()).Sub(a.Claim.Now)
 }
 
 var errRejectedButListed = errors.New("the message was rejected, but the search lists it: " +
@@ -102,13 +148,17 @@ func (a *Attempt) awaitsEarlySearch() bool {
 	return isWaiting && !a.Message.EarlySearch().IsZero() && a.deliverer.Cfg.Forward.Searches()
 }
 
-// searchEarly ends the message as done if its search is due and finds the work. Otherwise the message waits on.
-func (a *Attempt) searchEarly() message.Next {
+// searchEarly ends the message as done if its search is due and finds the work. Otherwise the message waits on,
+// for what is left of the record's wait.
+func (a *Attempt) searchEarly(recordWait time.Duration) message.Next {
 	m := a.Message
-	recordDue := time.Now().Add(a.Claim.Wait)
+	recordDue := time.Now().Add(recordWait)
 
+	if m.EarlySearch().IsZero() { // the message has searched already, or is a duplicate
+		return message.Wait(recordWait)
+	}
 	if untilSearch := time.Until(m.EarlySearch()); untilSearch > 0 { // a wait queue has returned the message early
-		return message.Wait(min(untilSearch, a.Claim.Wait))
+		return message.Wait(min(untilSearch, recordWait))
 	}
 	if err := a.slot.Admit(a.DrainCtx); err != nil {
 		return a.deliverer.Waits.AfterSlotError(a.DrainCtx, m, err)
@@ -120,11 +170,7 @@ func (a *Attempt) searchEarly() message.Next {
 	a.releaseSlots()
 
 	if finding == forward.FoundDone {
-		next := a.recordFoundWork()
-		if next.Kind == message.KindAck {
-			a.deliverer.reply(a)
-		}
-		return next
+		return a.recordFoundWork()
 	}
 	if postponed, ok := errors.AsType[Postponed](err); ok {
 		return a.waitForRoom(postponed.Delay)

@@ -2,9 +2,9 @@ package delivery
 
 import "rabbitonce/forward"
 
-// A lock can outlast the wait for a late commit (slowrequest.go). The search then finds nothing, the resend waits for
-// the same lock, and both requests are saved. The only sign of that is a resend that is slow too. This file reports it,
-// and changes no outcome.
+// Under ORDERING and after a crash, a resend follows the wait for a late commit (slowrequest.go). If a lock outlasts that
+// wait, the resend waits for the same lock, and both requests are saved. The only sign of that is a resend that is slow
+// too. This file reports it, and changes no outcome.
 //
 // A service that always needs slowRequest or more shows that sign without a lock. The sign is missing if the lock ends
 // within slowRequest of the resend, or if the replica stops during the resend. The log names the resend in both cases.

@@ -16,8 +16,8 @@ import (
 //   - lookup, table: the next attempt asks the Resolver first (Attempt.lookUp). A message without a claim is dead-lettered.
 //
 // The next attempt starts after a step of RETRY_BACKOFF, and never before the deadline of the earlier request
-// (retry/delay.go), or later if that was slow (slowrequest.go). After a crash the next claim finds the expired lease, and
-// decideGranted applies the same policy.
+// (retry/delay.go). With a search, a slow request has its own rules (slowrequest.go). After a crash the next claim finds
+// the expired lease, and decideGranted applies the same policy.
 // With long work, an unknown outcome after which a job may run is handled like a crash, after FORWARD_SILENCE.
 
 // decideUnknown decides whether a request with an unknown outcome is followed by another attempt or by a dead letter.
@@ -25,7 +25,7 @@ import (
 func decideUnknown(record dedup.Record, tooOld bool, r rules) Decision {
 	if r.exemptsUnknown(record) && !tooOld {
 		// The outcome may be due to an outage, so it is recorded as a deferral and uses up no attempt.
-		earlierRetries := record.Deferred + r.neverExempt() // those were not recorded as deferrals
+		earlierRetries := record.Deferred + 1 // the first was not recorded as a deferral
 		backoffStep := earlierRetries + 1
 		decision := retryAfter(dedup.WaitUnknown, r.retry.Backoff.Step(backoffStep))
 		decision.Exempt = true

@@ -36,6 +36,9 @@ func (m *Message) RememberAnswer(result forward.Result) {
 	}
 }
 
+// HasLastAnswer reports whether the message remembers the result of a request.
+func (m *Message) HasLastAnswer() bool { return m.lastAnswer != nil }
+
 // EarlySearch returns when the message may search for the work of its latest request, although its record still waits.
 // It is zero if no such search is to come.
 func (m *Message) EarlySearch() time.Time {

@@ -14,9 +14,10 @@
 //     search's path, text and placeholders. Each replica merges them with its own. No claim depends on them.
 //   - Methods, templates and marks change no record. An answer that lacks FORWARD_DONE_TEXT is an ordinary unknown
 //     outcome.
-//   - After a slow request, the operation wait gets a longer delay. The message still searches at the deadline, without
-//     a claim, which can only lead to the operation succeed. A takeover whose search finds nothing is released until
-//     that delay is over, because the lost holder could not record it (delivery/slowrequest.go).
+//   - After a slow request, the record is marked dead at once. Its message searches without a claim, which leads to
+//     the operation succeed, or after a delay to the dead letter. Under ORDERING, the operation wait gets that delay
+//     instead. A takeover whose search finds nothing is released until the delay is over, because the lost holder could
+//     not record it (delivery/slowrequest.go).
 //   - The copies of a message count its doubtful rejections in the store, as rejected:DIGEST. If that count is lost,
 //     the message only gets more attempts (delivery/doubtful.go).
 //   - A correction that conflicts with the dead record of its own dead-id claims again, without comparing fingerprints.

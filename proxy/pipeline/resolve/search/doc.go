@@ -45,5 +45,9 @@
 //
 // The controls miss an echo of the query that only some servers make, or only pages with results. More text in
 // FORWARD_LOOKUP_TEXT prevents that loss. They also miss a service that stores some IDs in another spelling, which
-// {mark} avoids. Without a witness, an empty search is believed once for each message, if the health path passes.
+// {mark} avoids.
+//
+// Without a witness, an empty search counts only after an operator's retry, and if the health path passes. Any other
+// message in doubt waits for the first success, or under ORDERING becomes a dead letter. A search by ID needs a witness
+// for "found" too, and firstwitness.go says how it gets one.
 package search

@@ -3,6 +3,7 @@ package search
 import (
 	"cmp"
 	"errors"
+	"fmt"
 
 	"rabbitonce/forward"
 )
@@ -13,7 +14,8 @@ var (
 	ErrIgnoresFilter = errors.New("the search ignores its filter: it lists a real message for a made-up one")
 	ErrBlind         = errors.New("the search does not find a message that has succeeded")
 	ErrRateLimited   = errors.New("the service's rate limit keeps refusing the search")
-	ErrNoWitness     = errors.New("the search finds nothing after a resend, and no success is known to test it with")
+	ErrNoWitness     = errors.New("no success has tested the search yet")
+	ErrFoundBefore   = fmt.Errorf("%w: it finds messages before they are sent", ErrNoWitness)
 )
 
 // ErrUnsearchable is wrapped by the error for a message about which no answer could say anything.
@@ -30,8 +32,10 @@ func Remedy(err error) string {
 		return "check the login, and that FORWARD_LOOKUP_URL reads the database, lists items in every state " +
 			"except those that mean failure, and shows FORWARD_LOOKUP_TEXT. " +
 			"If a restore or a deletion in the service has removed that work, this ends with the next success"
+	case errors.Is(err, ErrFoundBefore):
+		return "search for what only the message's work leaves, such as {mark}"
 	case errors.Is(err, ErrNoWitness):
-		return "look in the service for the work: if it is there, correct FORWARD_LOOKUP_URL or FORWARD_LOOKUP_TEXT"
+		return "this ends when a new message succeeds"
 	case errors.Is(err, ErrRateLimited):
 		return "set FORWARD_RATE below the service's limit for searches, divided by the number of replicas, or raise that limit"
 	case errors.Is(err, ErrUnsearchable):

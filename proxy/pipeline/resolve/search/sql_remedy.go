@@ -29,7 +29,7 @@ func (s *sqlTransport) remedy(err error) string {
 			", in every row that a success leaves. " +
 			"If a restore or a deletion in the service has removed that work, this ends with the next success"
 	case errors.Is(err, ErrNoWitness):
-		return "look in the service for the work: if it is there, correct FORWARD_LOOKUP_URL or FORWARD_LOOKUP_BODY"
+		return Remedy(err)
 	case errors.Is(err, ErrUnsearchable):
 		return "use only {mark} in FORWARD_LOOKUP_BODY"
 	default:

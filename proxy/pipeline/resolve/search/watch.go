@@ -108,7 +108,7 @@ func (r *Resolver) watch(ctx context.Context) {
 
 		r.save(ctx)
 		if wanted == nil {
-			wanted = r.witnesses.newest()
+			wanted = r.witnesses.latest()
 		}
 
 		spaced := r.search.sentBy(r.sendTest, r.hurryTest)
@@ -140,7 +140,7 @@ func (r *Resolver) outageExplainsFault() bool {
 }
 
 func (r *Resolver) testInterval() time.Duration {
-	latest := r.witnesses.newest()
+	latest := r.witnesses.latest()
 	hasNews := latest != nil && !latest.seen
 	state := r.opts.State.Status()
 
@@ -167,12 +167,18 @@ func (r *Resolver) test(ctx context.Context, search *Search, wanted *witness) er
 	if err := r.retestLastFailure(ctx, search); err != nil {
 		return err
 	}
-	if wanted == nil {
-		return search.Probe(ctx)
+	if wanted != nil {
+		_, err := r.findWitness(ctx, search, *wanted)
+		return err
 	}
 
-	_, err := r.findWitness(ctx, search, *wanted)
-	return err
+	if err := search.Probe(ctx); err != nil {
+		return err
+	}
+	if why := r.looks.whyNoWitness(); errors.Is(why, ErrFoundBefore) {
+		return why
+	}
+	return nil
 }
 
 // isExcused reports whether a sound search would have failed a test too: the application has purged the work that the
@@ -185,7 +191,7 @@ func (r *Resolver) isExcused(ctx context.Context, wanted *witness, fault error) 
 		return r.excused.Load()
 	case errors.Is(fault, ErrBlind) && wanted != nil && wanted.seen:
 		return true
-	case errors.Is(fault, ErrRateLimited):
+	case errors.Is(fault, ErrRateLimited), errors.Is(fault, ErrNoWitness):
 		return false
 	case r.opts.Cfg.Forward.HealthPath == proxyprobe.HealthByLookup && wanted != nil && !wanted.seen:
 		return false // the health check is this same search, and new work shows that the service is up
@@ -221,8 +227,8 @@ func (r *Resolver) retestLastFailure(ctx context.Context, search *Search) error 
 		return nil
 	}
 
-	if errors.Is(last.err, ErrNoWitness) && r.witnesses.newest() == nil {
-		return ErrNoWitness
+	if errors.Is(last.err, ErrNoWitness) && r.witnesses.latest() == nil {
+		return r.looks.whyNoWitness()
 	}
 	if _, err := search.searchMadeUp(ctx, last.terms); err != nil {
 		return err
@@ -264,6 +270,7 @@ func (r *Resolver) report(ctx context.Context, err error) {
 	switch {
 	case ctx.Err() != nil, errors.Is(err, errLags), errors.Is(err, errAnswerChanged), isPostponed(err): // says nothing yet
 	case err != nil:
+		r.untested.Store(uint32(untestedBy(err)))
 		r.opts.State.Down(r.withRemedy(err))
 		r.opts.NoteChange()
 	default:
@@ -276,6 +283,7 @@ func (r *Resolver) report(ctx context.Context, err error) {
 // AddStatus adds the search's part of /status.
 func (r *Resolver) AddStatus(s *status.Queue) {
 	s.Search = new(r.opts.State.Status())
+	s.SearchUntested = status.Untested(r.untested.Load())
 
 	// The message that needed the search may have ended since, also on another replica.
 	hasUnfinished := !s.Symptoms.IsCaughtUp() || s.Waiting > 0 || s.InWaitQueues > 0
@@ -284,7 +292,7 @@ func (r *Resolver) AddStatus(s *status.Queue) {
 
 	switch {
 	case s.Search.Up, isAwaited: // no reason to add
-	case r.excused.Load():
+	case r.excused.Load(), s.SearchUntested == status.UntestedNoSuccess:
 		s.Search.Why = status.WhySearchUntestable
 	default:
 		s.Search.Why = status.WhySearchBroken
@@ -293,4 +301,16 @@ func (r *Resolver) AddStatus(s *status.Queue) {
 
 func (r *Resolver) withRemedy(err error) error {
 	return fmt.Errorf("%w; %s", err, r.search.Remedy(err))
+}
+
+// untestedBy returns what a fault says about a search without a witness.
+func untestedBy(fault error) status.Untested {
+	switch {
+	case errors.Is(fault, ErrFoundBefore):
+		return status.UntestedFoundBefore
+	case errors.Is(fault, ErrNoWitness):
+		return status.UntestedNoSuccess
+	default:
+		return 0
+	}
 }

@@ -38,11 +38,13 @@ type witnesses struct {
 	names  []string
 
 	unsaved atomic.Bool // the store may lack a witness
+	exist   atomic.Bool // the list is not empty
 
 	mu         sync.Mutex
 	added      []witness     // since the last load, oldest first, and still by this replica's clock
 	list       []witness     // newest first
 	newestSeen *witness      // nil if none was seen; may have left the list
+	nominee    *witness      // see firstwitness.go; nil if there is none; never stored
 	storeAhead time.Duration // of this replica's clock
 }
 
@@ -56,6 +58,14 @@ func (ws *witnesses) add(terms Terms) {
 	}
 	ws.added = append(ws.added, witness{terms: terms, at: time.Now()})
 	ws.unsaved.Store(true)
+}
+
+// nominate notes a success that becomes a witness only through markSeen.
+func (ws *witnesses) nominate(terms Terms) {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+
+	ws.nominee = &witness{terms: terms, at: time.Now().Add(ws.storeAhead).Truncate(time.Millisecond)}
 }
 
 // markSeen notes that the search has found a witness.
@@ -142,6 +152,7 @@ func (ws *witnesses) mergeLocked(w witness) {
 		return cmp.Or(b.at.Compare(a.at), cmp.Compare(ws.search.join(a.terms), ws.search.join(b.terms)))
 	})
 	ws.list = ws.list[:min(len(ws.list), maxWitnesses)]
+	ws.exist.Store(true)
 }
 
 // save loads the list, and writes what the store lacks. If two replicas write one memo at once, a later save repairs that.
@@ -191,13 +202,13 @@ func (ws *witnesses) encodeList() (texts []string) {
 	return texts
 }
 
-// newest returns the latest success as of the last load, or nil.
-func (ws *witnesses) newest() *witness {
+// latest returns the newest witness as of the last load, or else the nominee, or nil.
+func (ws *witnesses) latest() *witness {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 
 	if len(ws.list) == 0 {
-		return nil
+		return ws.nominee
 	}
 	return new(ws.list[0])
 }

@@ -21,7 +21,7 @@ func TestNoWaitForALoginLetsASearchOvertakeItsRequest(t *testing.T) {
 			app.publishEach(40*time.Second, "witness")
 
 			app.set(shopHabits{loginDelay: delay})
-			w.Script("a", world.Reply{Hang: true}, world.Reply{Status: http.StatusCreated})
+			w.Script("a", world.Reply{Hang: true})
 			publishedAt := time.Now()
 			app.publishEach(time.Minute, "a")
 
@@ -33,7 +33,7 @@ func TestNoWaitForALoginLetsASearchOvertakeItsRequest(t *testing.T) {
 			searches := app.requestsTo("/search")
 			first := slices.IndexFunc(searches, func(r world.Request) bool { return r.Body == request.Body })
 			w.Want("the search follows the request", searches[first].At.After(request.Ended), true)
-			w.WantFinished()
+			w.WantFinished("a unknown-outcome")
 		})
 	}
 }

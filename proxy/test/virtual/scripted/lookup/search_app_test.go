@@ -143,6 +143,12 @@ func (a *searchApp) wantItems(id string, want int) {
 	a.w.Want("items of "+id, got, want)
 }
 
+func (a *searchApp) wantSentOnce(ids ...string) {
+	for _, id := range ids {
+		a.w.Want("requests of "+id, len(a.w.Requests(id)), 1)
+	}
+}
+
 // wantExact wants one item for each ID, and no message left.
 func (a *searchApp) wantExact(ids ...string) {
 	for _, id := range ids {

@@ -404,24 +404,17 @@ func TestACorrectionAfterAnUnknownOutcome(t *testing.T) {
 }
 
 func TestAnInvalidFirstOrderDoesNotStopAnOrderedQueue(t *testing.T) {
-	for name, c := range map[string]struct {
-		firstReply world.Reply
-		copies     int
-	}{
-		"rejected twice":          {soap.refusal, 1},
-		"published twice":         {soap.refusal, 2},
-		"after a gateway's error": {world.Reply{Status: http.StatusBadGateway}, 1},
-	} {
+	for name, copies := range map[string]int{"published once": 1, "published twice": 2} {
 		runSearch(t, name, func(w *world.World, app *searchApp) {
 			w.Start("first", slices.Concat(atDefaultTimes, soap.settings, []string{"ORDERING=queue"})...)
-			w.Script("bad", c.firstReply, soap.refusal)
-			w.Publish(slices.Repeat([]string{"bad"}, c.copies)...)
+			w.Script("bad", soap.refusal)
+			w.Publish(slices.Repeat([]string{"bad"}, copies)...)
 			w.Publish("good")
 			time.Sleep(140 * time.Second)
 
 			app.wantItems("good", 1)
 			w.WantLogged(0, untrustedSearch)
-			w.WantFinished(slices.Repeat([]string{"bad unknown-outcome"}, c.copies)...)
+			w.WantFinished(slices.Repeat([]string{"bad unknown-outcome"}, copies)...)
 
 			for _, name := range story.DeadLetterNames(w) {
 				w.WantText("the dead letter", w.Command("dead-letters", "show", world.Queue, name).Stdout, invalidCause)

@@ -137,10 +137,10 @@ func TestASearchSettlesItsMessageUnderARateLimit(t *testing.T) {
 	runSearch(t, "without a witness", func(w *world.World, app *searchApp) {
 		app.limit(twoASecond())
 		w.Start("first", "FORWARD_RATE=2")
-		w.Publish("undone")
+		w.Publish("done")
 		time.Sleep(time.Minute)
 
-		app.wantExact("undone")
+		app.wantExact("done")
 		app.wantNeverSuspected()
 	})
 

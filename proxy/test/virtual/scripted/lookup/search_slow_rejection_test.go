@@ -226,18 +226,11 @@ func TestASlowRejectionOfAResendWhileTheSearchFails(t *testing.T) {
 
 		wantCorrected(w)
 	})
-
-	runSearch(t, "its dead letter waits for no witness", func(w *world.World, app *searchApp) {
-		w.Start("first", append([]string{"ORDERING=queue"}, atDefaultTimes...)...)
-		app.rejectResendSlowly()
-
-		w.WantFinished("late rejected")
-	})
 }
 
-func TestARejectionThatIsRecordedAfterItsDeadlineWaitsForNoWitness(t *testing.T) {
+func TestARejectionThatIsRecordedAfterItsDeadlineBecomesItsDeadLetter(t *testing.T) {
 	runSearch(t, "the search times out", func(w *world.World, app *searchApp) {
-		w.Start("first", append([]string{"ORDERING=queue"}, atDefaultTimes...)...)
+		app.startWithWitness(append([]string{"ORDERING=queue"}, atDefaultTimes...)...)
 		w.Handle(func(r world.Request) world.Reply {
 			switch r.Earlier {
 			case 0:

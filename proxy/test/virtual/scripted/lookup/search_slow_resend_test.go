@@ -41,7 +41,7 @@ func (a *searchApp) marksBookedTwice() (marks []string) {
 	return marks
 }
 
-// publishDuringLock publishes nine orders, of which the second is resent just before a lock of 300 seconds ends.
+// publishDuringLock publishes nine orders within 90 seconds.
 func publishDuringLock(w *world.World) []string {
 	ids := world.IDs("order", 9)
 
@@ -82,38 +82,35 @@ func TestTheAdviceAfterALongLockLeadsToEachDoubleBooking(t *testing.T) {
 		}
 	}
 
-	runSearch(t, "on one replica", func(w *world.World, app *searchApp) {
-		r := app.startWithWitness(atDefaultTimes...)
+	inOrder := append([]string{"ORDERING=queue"}, atDefaultTimes...)
+
+	runSearch(t, "in order", func(w *world.World, app *searchApp) {
+		r := app.startWithWitness(inOrder...)
 		app.lockFor(300 * time.Second)
 		publishDuringLock(w)
 		w.Until(10 * time.Minute)
 
 		wantAdviceLeadsToEach(w, app, r)
-		app.wantItems("order-1", 2) // although its own resend was quick
-		w.WantLogged(1, resendLine, "id=order-1")
 
 		w.Until(21 * time.Minute)
 		w.Want("warnings later", len(resentWarnings(r)), 0)
 	})
 
-	for name, end := range map[string]func(*world.Replica){
-		"after a deploy": func(r *world.Replica) { r.Stop() },
-		"after a crash":  (*world.Replica).Kill,
-	} {
-		runSearch(t, name, func(w *world.World, app *searchApp) {
-			old := app.startWithWitness(atDefaultTimes...)
-			app.lockFor(300 * time.Second)
-			publishDuringLock(w)
-			end(old)
+	runSearch(t, "after a crash", func(w *world.World, app *searchApp) {
+		old := app.startWithWitness(atDefaultTimes...)
+		app.lockFor(300 * time.Second)
+		w.Publish("order-0", "order-1")
+		time.Sleep(time.Second)
+		old.Kill()
 
-			replicas := []*world.Replica{w.Start("second", atDefaultTimes...), w.Start("third", atDefaultTimes...)}
-			w.Until(12 * time.Minute)
-			wantAdviceLeadsToEach(w, app, replicas...)
-		})
-	}
+		replicas := []*world.Replica{w.Start("second", atDefaultTimes...), w.Start("third", atDefaultTimes...)}
+		w.Until(12 * time.Minute)
+
+		wantAdviceLeadsToEach(w, app, replicas...)
+	})
 
 	runSearch(t, "the advised pause prevents them", func(w *world.World, app *searchApp) {
-		r := app.startWithWitness(atDefaultTimes...)
+		r := app.startWithWitness(inOrder...)
 		w.Want("exit code", w.Command("pause", world.Queue, "--all-replicas", "--for", "15m", "--wait").Code, 0)
 		app.lockFor(300 * time.Second)
 		ids := publishDuringLock(w)
@@ -124,7 +121,7 @@ func TestTheAdviceAfterALongLockLeadsToEachDoubleBooking(t *testing.T) {
 	})
 
 	runSearch(t, "the advised timeout prevents them", func(w *world.World, app *searchApp) {
-		r := app.startWithWitness(append(slices.Clone(atDefaultTimes), "FORWARD_TIMEOUT=150s")...)
+		r := app.startWithWitness(append(slices.Clone(inOrder), "FORWARD_TIMEOUT=150s")...)
 		app.lockFor(300 * time.Second)
 		ids := publishDuringLock(w)
 		w.Until(12 * time.Minute)
@@ -164,7 +161,7 @@ func TestAResendThatCannotHaveDoubledWorkDoesNotWarn(t *testing.T) {
 		"only the resend is slow":          {world.Reply{Status: http.StatusServiceUnavailable}, saved, 0},
 	} {
 		runSearch(t, name, func(w *world.World, app *searchApp) {
-			app.startWithWitness(slices.Concat(atDefaultTimes, soap.settings)...)
+			app.startWithWitness(slices.Concat(atDefaultTimes, soap.settings, []string{"ORDERING=queue"})...)
 			w.Script("order", c.first, c.resend)
 			w.Publish("order")
 			w.Until(12 * time.Minute)

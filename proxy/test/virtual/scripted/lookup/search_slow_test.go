@@ -105,7 +105,12 @@ func TestAStoreOutageDoesNotShortenTheWaitForALateCommit(t *testing.T) {
 			w.Publish("late", "late")
 			time.Sleep(c.senderLags)
 			w.SetStoreDown(false)
-			time.Sleep(time.Until(request.At.Add(8 * time.Minute)))
+			time.Sleep(time.Until(request.At.Add(10 * time.Minute)))
+
+			if c.requests > 1 { // the sender has recorded its slow request, unless a takeover has resent it first
+				w.Command("redrive", world.Queue, "--reason", "unknown-outcome")
+				time.Sleep(10 * time.Second)
+			}
 
 			w.Want("requests", len(w.Requests("late")), c.requests)
 			app.wantExact("late")
@@ -113,12 +118,12 @@ func TestAStoreOutageDoesNotShortenTheWaitForALateCommit(t *testing.T) {
 	}
 }
 
-func TestASlowDeferralKeepsItsRights(t *testing.T) {
+func TestASlowDeferralKeepsItsRightsInAnOrderedQueue(t *testing.T) {
 	slow := world.Reply{Status: http.StatusTooManyRequests, Delay: 10 * time.Second}
 	saved := world.Reply{Status: http.StatusNoContent}
 
 	runSearch(t, "it does not exhaust the attempts", func(w *world.World, app *searchApp) {
-		app.startWithWitness("FORWARD_TIMEOUT=11s", "RETRY_MAX_ATTEMPTS=1")
+		app.startWithWitness("ORDERING=queue", "FORWARD_TIMEOUT=11s", "RETRY_MAX_ATTEMPTS=1")
 		w.Script("a", slow, slow, slow, saved)
 		w.Publish("a")
 		time.Sleep(3 * time.Minute)
@@ -128,7 +133,7 @@ func TestASlowDeferralKeepsItsRights(t *testing.T) {
 	})
 
 	runSearch(t, "its Retry-After is obeyed", func(w *world.World, app *searchApp) {
-		app.startWithWitness("FORWARD_TIMEOUT=11s")
+		app.startWithWitness("ORDERING=queue", "FORWARD_TIMEOUT=11s")
 		asksForTime := slow
 		asksForTime.Header = http.Header{"Retry-After": {"100"}}
 		w.Script("a", asksForTime, saved)
@@ -169,7 +174,9 @@ func TestAMessageThatExpiresOutlivesTheWaitForALateCommit(t *testing.T) {
 		w.PublishTo(world.Queue, amqp.Publishing{MessageId: "late", Body: []byte("order"), Expiration: "5000"})
 		time.Sleep(5 * time.Minute)
 
-		w.WantDuration("the resend", w.AwaitRequest("late", 2).At.Sub(w.Requests("late")[0].At), "241s..245s")
+		w.WantFinished("late unknown-outcome")
+
+		retryOnlyDeadLetter(w)
 		app.wantExact("late")
 	})
 }
@@ -228,8 +235,8 @@ func TestASlowRequestWhoseWorkIsSavedEndsAtItsDeadline(t *testing.T) {
 	}
 }
 
-func TestANodeThatAnswers504MakesNoDeadLetters(t *testing.T) {
-	for delay, doneWithin := range map[time.Duration]time.Duration{0: 80 * time.Second, 30 * time.Second: 6 * time.Minute} {
+func TestANodeThatAnswers504MakesDeadLettersOnlyIfItIsSlow(t *testing.T) {
+	for delay, endsWithin := range map[time.Duration]time.Duration{0: 80 * time.Second, 30 * time.Second: 6 * time.Minute} {
 		runSearch(t, "after "+delay.String(), func(w *world.World, app *searchApp) {
 			app.startWithWitness(slices.Concat(atDefaultTimes, soap.settings)...)
 			w.Handle(func(r world.Request) world.Reply {
@@ -244,8 +251,13 @@ func TestANodeThatAnswers504MakesNoDeadLetters(t *testing.T) {
 				ids = append(ids, fmt.Sprint("unlucky-", i), fmt.Sprint("lucky-", i))
 			}
 			w.Publish(ids...)
-			time.Sleep(doneWithin)
+			time.Sleep(endsWithin)
 
+			if delay > 0 {
+				w.WantQueue(world.DeadLetterQueue, 10, 0)
+				retryUnknownOutcomes(w)
+				time.Sleep(10 * time.Second)
+			}
 			app.wantExact(ids...)
 		})
 	}

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"rabbitonce/proxy/deadletters/redrive"
 	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
@@ -196,10 +195,10 @@ func TestASearchFaultThatNoControlSeesRepeatsWorkButLosesNone(t *testing.T) {
 		settings []string
 		ids      []string // the first is repeated
 	}{
-		"the item is on page two":       {searchFaults{pageSize: 1}, searchingByID, []string{"done-1", "done-10"}},
-		"lags long, on a quiet queue":   {searchFaults{lag: 12 * time.Second}, nil, []string{"done"}},
-		"hides just this item":          {searchFaults{hides: "done"}, nil, []string{"done"}},
-		"the request outlasts the wait": {searchFaults{}, nil, []string{"slow"}},
+		"the item is on page two":              {searchFaults{pageSize: 1}, searchingByID, []string{"done-1", "done-10"}},
+		"lags long, on a quiet queue":          {searchFaults{lag: 12 * time.Second}, nil, []string{"done"}},
+		"hides just this item":                 {searchFaults{hides: "done"}, nil, []string{"done"}},
+		"an ordered request outlasts the wait": {searchFaults{}, []string{"ORDERING=queue"}, []string{"slow"}},
 	} {
 		runSearch(t, name, func(w *world.World, app *searchApp) {
 			app.startWithWitness(c.settings...)
@@ -263,23 +262,6 @@ func TestTheWitnessesOfASearch(t *testing.T) {
 			r.WantMetric("rabbitonce_search_up", up)
 		})
 	}
-
-	runSearch(t, "without any, a message is resent once", func(w *world.World, app *searchApp) {
-		app.set(searchFaults{empty: true})
-		w.Script("a", world.Reply{Drop: true})
-		r := w.Start("first", "ORDERING=queue")
-		w.Publish("a", "b")
-		time.Sleep(time.Minute)
-
-		w.WantRequests("a #1 unanswered", "a #2 flagged unanswered")
-		app.wantFault(r, "set FORWARD_ON_UNKNOWN=deadletter")
-
-		r.Stop()
-		r.StartAgain("ORDERING=queue", "FORWARD_ON_UNKNOWN=deadletter")
-		time.Sleep(time.Minute)
-		app.wantItems("b", 1)
-		w.WantFinished("a unknown-outcome")
-	})
 }
 
 func TestASearchThatFailsForOneMessageStaysOnThePage(t *testing.T) {
@@ -299,8 +281,7 @@ func TestASearchThatFailsForOneMessageStaysOnThePage(t *testing.T) {
 		w.WantFinished("done unknown-outcome")
 
 		app.set(searchFaults{})
-		_, err := w.Redrive(redrive.Options{})
-		w.Want("error", err, nil)
+		retryUnknownOutcomes(w)
 		time.Sleep(20 * time.Second)
 		app.wantExact("done")
 	})
@@ -318,8 +299,7 @@ func TestAMessageThatCannotBeSearchedForIsLeftToAnOperator(t *testing.T) {
 			w.WantFinished("a/1 unknown-outcome")
 			w.WantText("the dead letter", fmt.Sprint(w.Broker.Messages(world.DeadLetterQueue)[0].Headers), "{id} has a character")
 
-			_, err := w.Redrive(redrive.Options{})
-			w.Want("error", err, nil)
+			retryUnknownOutcomes(w)
 		}
 
 		time.Sleep(15 * time.Second)
@@ -381,13 +361,17 @@ func TestASearchThatOverrulesAnAnswerWarns(t *testing.T) {
 		runSearch(t, name, func(w *world.World, app *searchApp) {
 			last := len(c.replies) - 1
 			w.Handle(func(r world.Request) world.Reply {
+				if r.ID == "witness" {
+					app.store(r)
+					return world.Reply{Body: "paid"}
+				}
 				if r.Earlier >= last {
 					app.store(r)
 				}
 				return c.replies[min(r.Earlier, last)]
 			})
 
-			w.Start("first", "FORWARD_DONE_TEXT=paid")
+			app.startWithWitness("FORWARD_DONE_TEXT=paid")
 			w.Publish("payment")
 			time.Sleep(time.Minute)
 
@@ -396,45 +380,6 @@ func TestASearchThatOverrulesAnAnswerWarns(t *testing.T) {
 			w.WantLogged(c.warnings, overruled, "level=WARN", "id=payment", fmt.Sprint("status=", c.replies[last].Status), "response=declined")
 		})
 	}
-}
-
-func TestOnlyAnUnknownOutcomeUsesUpTheResendWithoutAWitness(t *testing.T) {
-	for name, replies := range map[string][]world.Reply{
-		"deferred before": {{Status: 429}, {Hang: true}, {Status: 204}},
-		"failed before":   {{Status: 404}, {Hang: true}, {Status: 204}},
-		"deferred after":  {{Hang: true}, {Status: 429}, {Status: 204}},
-	} {
-		runSearch(t, name, func(w *world.World, _ *searchApp) {
-			w.Script("a", replies...)
-			w.Start("first", "ORDERING=queue")
-			w.Publish("a", "b")
-			time.Sleep(time.Minute)
-
-			w.WantDone("a", "b")
-			w.WantFinished()
-		})
-	}
-
-	runSearch(t, "a login page answers", func(w *world.World, app *searchApp) {
-		w.Handle(func(r world.Request) world.Reply {
-			if r.ID != "a" || r.Earlier >= 4 {
-				return app.post(r)
-			}
-
-			app.set(searchFaults{loggedOut: true})
-			time.AfterFunc(3*time.Second, func() { app.set(searchFaults{}) })
-			return world.Reply{Status: 200, Body: "Log in"}
-		})
-
-		w.Start("first", "FORWARD_STATUS_DONE=204", "RETRY_MAX_ATTEMPTS=2")
-		w.Publish("a")
-		time.Sleep(2 * time.Minute)
-		w.Want("requests without a witness", len(w.Requests("a")), 2)
-
-		w.Publish("witness")
-		time.Sleep(2 * time.Minute)
-		app.wantExact("a") // the pages have not used up its attempts
-	})
 }
 
 func TestABodyMustHaveTheMarkOnlyIfTheSearchDependsOnIt(t *testing.T) {
