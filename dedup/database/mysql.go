@@ -166,21 +166,31 @@ func (m mysqlConn) configure(ctx context.Context, timeout time.Duration) error {
 }
 
 // query runs a statement and returns its rows as text.
-func (m mysqlConn) query(ctx context.Context, statement string, args []any) (rows [][]string, err error) {
+func (m mysqlConn) query(ctx context.Context, statement string, args []any) ([][]string, error) {
+	rows, _, err := m.queryWithTypes(ctx, statement, args)
+	return rows, err
+}
+
+// queryWithTypes also returns the type of each column, such as UNSIGNED INT.
+func (m mysqlConn) queryWithTypes(ctx context.Context, statement string, args []any) (rows [][]string, types []string, err error) {
 	result, err := m.conn.QueryContext(ctx, statement, mysqlValues(args))
 	if err != nil {
-		return nil, explainErrSkip(err)
+		return nil, nil, explainErrSkip(err)
 	}
 
-	cells := make([]driver.Value, len(result.Columns()))
+	for i := range result.Columns() {
+		types = append(types, result.(driver.RowsColumnTypeDatabaseTypeName).ColumnTypeDatabaseTypeName(i))
+	}
+
+	cells := make([]driver.Value, len(types))
 	for {
 		err := result.Next(cells)
 		if errors.Is(err, io.EOF) {
-			return rows, result.Close()
+			return rows, types, result.Close()
 		}
 		if err != nil {
 			_ = result.Close()
-			return rows, err
+			return rows, types, err
 		}
 
 		rows = append(rows, cellsAsText(cells))

@@ -4,20 +4,29 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// maxRows limits the rows of a Select.
-const maxRows = 100
+const (
+	maxRows    = 100 // of a Select
+	ownColumns = 2   // come before those of a Select: the server's role, and whether there is a row
+)
+
+var (
+	mysqlNumberType = regexp.MustCompile(`INT$|^(DECIMAL|FLOAT|DOUBLE)$`)
+	number          = regexp.MustCompile(`^\d+(\.\d+)?$`)
+)
 
 // ErrMisfit is wrapped by the error for a value that the server could not convert, such as 17abc for a column of numbers.
 var ErrMisfit = errors.New("a value does not fit its column's type")
 
 // Read runs a query so that "no rows" can be believed: on a primary, and on PostgreSQL with row security as an error
-// instead of a filter. The query cannot write. After ErrMisfit, the connection can be used again.
-func (c *Conn) Read(ctx context.Context, query Select, values map[string]string) (rows [][]string, err error) {
+// instead of a filter. The query cannot write, and should select the value of placeholder. After ErrMisfit, the connection can
+// be used again.
+func (c *Conn) Read(ctx context.Context, query Select, values map[string]string, placeholder string) (rows [][]string, err error) {
 	// One statement tests the role too. Its LEFT JOIN has a result even if the query has none.
 	statement := fmt.Sprintf("SELECT %s, found.* FROM (SELECT 1 AS one) AS one "+
 		"LEFT JOIN (SELECT 1 AS rabbitonce_row, q.* FROM (%s) AS q LIMIT %d) AS found ON true", c.ReplicaTest(), query.SQL, maxRows)
@@ -27,7 +36,7 @@ func (c *Conn) Read(ctx context.Context, query Select, values map[string]string)
 		if c.Dialect == PostgreSQL {
 			result, err = c.readPostgres(ctx, statement, query.Args(values))
 		} else {
-			result, err = c.readMySQL(ctx, statement, query.Args(values))
+			result, err = c.readMySQL(ctx, statement, query.Args(values), values[placeholder])
 		}
 		return err
 	})
@@ -41,7 +50,7 @@ func (c *Conn) Read(ctx context.Context, query Select, values map[string]string)
 			return nil, err
 		}
 		if isRow {
-			rows = append(rows, cells[2:])
+			rows = append(rows, cells[ownColumns:])
 		}
 	}
 	return rows, nil
@@ -76,22 +85,22 @@ func (c *Conn) readPostgres(ctx context.Context, statement string, args []any) (
 	return rows, err
 }
 
-// readMySQL heeds warnings, because the server only warns when it takes ORD-17 for the number 0, and then finds no row.
-func (c *Conn) readMySQL(ctx context.Context, statement string, args []any) ([][]string, error) {
-	rows, err := c.Query(ctx, statement, args...)
+// readMySQL refuses a wanted text if the query selects only numbers. The server would take ORD-17 for 0 and find no row, with
+// an index even without a warning.
+func (c *Conn) readMySQL(ctx context.Context, statement string, args []any, wanted string) ([][]string, error) {
+	ctx, cancel := withTimeout(ctx, c.config.timeout())
+	defer cancel()
+
+	rows, types, err := c.driver.(mysqlConn).queryWithTypes(ctx, statement, args)
 	if err != nil {
-		return nil, err
+		return nil, c.newError(ctx, err)
 	}
 
-	warnings, err := c.Query(ctx, "SHOW WARNINGS")
-	for _, warning := range warnings {
-		const truncatedValue, wrongValueForFunction = "1292", "1411"
-
-		if code, message := warning[1], warning[2]; code == truncatedValue || code == wrongValueForFunction {
-			return nil, fmt.Errorf("%w: %s", ErrMisfit, message)
-		}
+	holdsText := slices.ContainsFunc(types[ownColumns:], func(name string) bool { return !mysqlNumberType.MatchString(name) })
+	if !holdsText && !number.MatchString(wanted) {
+		return nil, fmt.Errorf("%w: %q is no number", ErrMisfit, wanted)
 	}
-	return rows, err
+	return rows, nil
 }
 
 // HasRowSecurity reports whether [Conn.Read] has failed because row security applies to the user.

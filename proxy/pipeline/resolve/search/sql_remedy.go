@@ -86,7 +86,8 @@ func (s *sqlTransport) indexRemedy() string {
 	case table == "" || column == "":
 		return "give the column that holds {" + s.query.Shown + "} an index"
 	case hasPattern:
-		return fmt.Sprintf("run: CREATE EXTENSION IF NOT EXISTS pg_trgm; CREATE INDEX CONCURRENTLY ON %s USING gin (%s gin_trgm_ops)", table, column)
+		return fmt.Sprintf("run: CREATE EXTENSION IF NOT EXISTS pg_trgm; "+
+			"CREATE INDEX CONCURRENTLY ON %s USING gin (%s gin_trgm_ops)", table, column)
 	case isPostgres:
 		return fmt.Sprintf("run: CREATE INDEX CONCURRENTLY ON %s (%s)", table, column)
 	default:

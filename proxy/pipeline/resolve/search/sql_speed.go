@@ -35,7 +35,7 @@ func (s *sqlTransport) speed(ctx context.Context, terms Terms) (Speed, error) {
 
 	err := s.pool.Use(ctx, s.query.Database, func(ctx context.Context, conn *database.Conn) (err error) {
 		began := time.Now()
-		if _, err := conn.Read(ctx, s.query.Select, values); err != nil {
+		if _, err := conn.Read(ctx, s.query.Select, values, s.query.Shown); err != nil {
 			return err
 		}
 		speed.Took = time.Since(began)
