@@ -36,6 +36,8 @@ var (
 	templateStart = regexp.MustCompile(`^(form:|xml:|json:\s*[{\[])`)
 	// placeholder also matches one that is not closed. No JSON object begins like this.
 	placeholder = regexp.MustCompile(`\{[A-Za-z?][^{}"\n]*\}?`)
+	// inGraphQLQuery matches the text before a place in the string of the key "query".
+	inGraphQLQuery = regexp.MustCompile(`(?s)^json:.*"query"\s*:\s*"(\\.|[^"\\])*$`)
 )
 
 // IsTemplate reports whether a value of FORWARD_BODY begins like a template.
@@ -116,7 +118,10 @@ func (d *draft) findSlots() error {
 }
 
 func (d *draft) parseSlot(start, end int) (slot, error) {
-	const orLiteral = `. For the brace itself, write %7B in a form, \u007b in a JSON string, or &#123; in XML`
+	orLiteral := `. For the brace itself, write %7B in a form, \u007b in a JSON string, or &#123; in XML`
+	if inGraphQLQuery.MatchString(d.setting[:start]) {
+		orLiteral = `. The braces of a GraphQL query need jq, as in jq:{query: "...", variables: {mark: $mark}}`
+	}
 
 	name, closed := strings.CutSuffix(d.setting[start+1:end], "}")
 	if !closed {

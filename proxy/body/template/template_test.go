@@ -150,3 +150,16 @@ func BenchmarkRender(b *testing.B) {
 		}
 	}
 }
+
+func TestTheBracesOfAGraphQLQueryAreSentToJQ(t *testing.T) {
+	for setting, needsJQ := range map[string]bool{
+		`json:{"query":"{orders(ref:\"{mark}\"){ref}}"}`:            true,
+		`json:{"query": "query { orders(ref: \"{mark}\") {ref} }"}`: true,
+		`json:{"query":"all","ref":"{marc}"}`:                       false,
+	} {
+		_, err := Parse(setting)
+		if err == nil || strings.Contains(err.Error(), "GraphQL query need jq") != needsJQ {
+			t.Errorf("%s: %v", setting, err)
+		}
+	}
+}
