@@ -111,6 +111,10 @@ func (p *selectParser) add(next token) error {
 }
 
 func (p *selectParser) write(sql, code string) {
+	if sql == "-" && strings.HasSuffix(p.query.SQL, "-") {
+		sql = " -" // otherwise a space that is added later would begin a comment of MySQL
+	}
+
 	p.query.SQL += sql
 	p.query.code += code
 }
