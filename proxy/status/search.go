@@ -14,7 +14,7 @@ func searchEchoes(s *Snapshot) *Notice {
 	return s.Service.ifDown(Notice{
 		What:      "the service's search echoes the query",
 		Meanwhile: "Messages wait in the queue, because the search would report all work as done.",
-		Remedy:    "Change FORWARD_LOOKUP_TEXT or FORWARD_LOOKUP_URL as the error says, and restart rabbitonce.",
+		Remedy:    "Change the search as the error says, and restart rabbitonce.",
 		Page:      "runbooks/RabbitonceSearchUntrusted.md",
 	})
 }

@@ -6,6 +6,8 @@
 // during the test, and are also revoked. In the end, the application's database must have each item once, with every line and the
 // exact sum, and there must be no dead letter.
 //
+// WordPress is also searched in its database. That test kills Redis and MariaDB too, and lets requests fail with 500.
+//
 // Run it with `make applications`. Tryton, WordPress, Gitea and Trac run as their makers ship them. The services on Django and
 // Spyne are in testdata. Each listens on a loopback port, and calls no other host.
 package applications

@@ -13,15 +13,22 @@ import (
 )
 
 func TestWordPress(t *testing.T) {
-	app := startWordPress(t)
+	app := startWordPress(t, "WordPress")
 
 	t.Run("check", app.testCheck)
 	t.Run("crashes", app.testCrashes)
 }
 
+// wordPress is a site with its database.
+type wordPress struct {
+	*application
+	database *testkit.SQLServer
+	query    func(t fixture.Test, statement string) string
+}
+
 // startWordPress serves a new site with nginx, php-fpm and MariaDB. Its server is php-fpm.
-func startWordPress(t *testing.T) *application {
-	app := newApplication(t, "WordPress")
+func startWordPress(t *testing.T, heading string) wordPress {
+	app := newApplication(t, heading)
 
 	database, err := testkit.StartMariaDB(app.Ctx)
 	app.Must(err)
@@ -51,5 +58,5 @@ func startWordPress(t *testing.T) *application {
 	app.titles = func(t fixture.Test) []string {
 		return strings.Fields(query(t, "SELECT post_title FROM wordpress.wp_posts WHERE post_type = 'post'"))
 	}
-	return app
+	return wordPress{application: app, database: database, query: query}
 }
