@@ -119,6 +119,9 @@ The sidecar's env list. All sources meet in one map, so no name comes twice: a s
 {{- if has $name (list "RABBITMQ_URL" "REDIS_URL") -}}
 {{- include "rabbitonce.refusePassword" (dict "name" $name "url" (toString $value)) -}}
 {{- end -}}
+{{- if and (hasSuffix "FORWARD_LOOKUP_URL" $name) (regexMatch `(?i)^[\w:+-]*(postg|pgsql|mysql|mariadb|trilogy)` (toString $value)) -}}
+{{- fail (printf "rabbitonce.env.%s names a database, and may hold a password: put the URL into rabbitonce.secrets.%s" $name $name) -}}
+{{- end -}}
 {{- $_ := set $env $name $value -}}
 {{- end -}}
 {{- /* The entries of a list are whole names, whatever they contain. */ -}}

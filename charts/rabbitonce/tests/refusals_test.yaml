@@ -38,6 +38,9 @@ tests:
   - it: a database URL in plain text
     set: {rabbitonce.env.QUEUE_ORDERS_FORWARD_TABLE_URL: "postgres://a:b@c/d"}
     asserts: [{failedTemplate: {errorPattern: FORWARD_TABLE_URL}}]
+  - it: the database URL of a search in plain text
+    set: {rabbitonce.env.FORWARD_LOOKUP_URL: "postgres://a:b@c/d"}
+    asserts: [{failedTemplate: {errorPattern: rabbitonce.secrets.FORWARD_LOOKUP_URL}}]
   - it: a password in plain text
     set: {rabbitonce.env.REDIS_PASSWORD: hunter2}
     asserts: [{failedTemplate: {errorPattern: REDIS_PASSWORD}}]
