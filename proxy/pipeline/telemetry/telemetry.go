@@ -262,7 +262,7 @@ func (t *Telemetry) FoundDespiteAnswer(m *message.Message, last message.DeadLett
 		"status", last.Status,
 		"error", last.Problem,
 		t.responseField(last),
-		"hint", "look at its item in the service. If that has failed, let FORWARD_LOOKUP_URL leave out states that mean failure")
+		"hint", "look at its item in the service. If that has failed, let the search leave out states that mean failure")
 }
 
 // ResentAfterSearch logs a resend whose earlier request may still wait for a lock. The service knows the message by its
