@@ -6,8 +6,6 @@ import (
 	"time"
 
 	judge "rabbitonce/proxy/test/faults/check"
-	"rabbitonce/proxy/test/kit/fakebroker"
-	"rabbitonce/proxy/test/kit/world"
 )
 
 // exception is a limit that the manual states, with its place there.
@@ -17,10 +15,8 @@ const (
 	noException exception = ""
 
 	commitsTooLate   exception = "repeated: it commits after the wait (lookup.md#late-commits)"
-	missedUnproven   exception = "repeated: without a witness, a page passes the health check (lookup.md#limits-of-a-search)"
 	halfFoundInDoubt exception = "lost: half-done work is found after an unknown outcome (lookup.md#limits-of-a-search)"
-	waitsForWitness  exception = "waits for the first success (lookup.md#limits-of-a-search)"
-	blocksWitness    exception = "waits for the first success, and holds an ordered queue (RabbitonceSearchUntrusted.md)"
+	waitsForWitness  exception = "waits for the first success (lookup.md#a-new-queue)"
 )
 
 func (e exception) String() string { return "exception, " + string(e) }
@@ -41,14 +37,12 @@ func (w *simulation) excuseRepeat(b *book, first, repeat *entry) exception {
 	waited := search.at.Sub(first.began) + travelTime
 
 	switch {
-	case !app.searches, waited < w.schedule.timeout:
+	case !app.searches, waited < w.schedule.timeout, w.forbidsResend(b, first):
 		return noException
 	case w.missedAfterWait(first, search):
 		return commitsTooLate
 	case search.byPage && app.rate > 0 && w.missedAfterWait(first, b.lastLookupBefore(search.at)):
 		return commitsTooLate // the page has only confirmed a true answer
-	case search.byPage && app.healthBySearch && app.page.status == http.StatusOK && !w.hasWitness(w.app.pageFrom):
-		return missedUnproven
 	default:
 		return noException
 	}
@@ -60,16 +54,24 @@ func (w *simulation) missedAfterWait(e *entry, search lookupEntry) bool {
 	return waited >= w.promisedWait(e) && search.at.Before(e.committed)
 }
 
+// forbidsResend reports whether a request was slow, and neither ORDERING nor the loss of its claim lets a resend follow.
+func (w *simulation) forbidsResend(b *book, e *entry) bool {
+	return w.wasSlow(e) && w.schedule.app.ordering == "none" && !w.wasUnansweredAtKill(e) && !w.wasTakenOver(b.id)
+}
+
 // promisedWait is the manual's table of late commits.
 func (w *simulation) promisedWait(e *entry) time.Duration {
-	s := w.schedule
-	ran := e.ended.Sub(e.began)
-	timedOut := e.answer.status == 0 && ran > s.timeout-travelTime && !w.wasDisturbed(e.ended, e.ended)
-
-	if ran > slowRequest+travelTime || timedOut || w.wasUnansweredAtKill(e) {
-		return s.longWait()
+	if w.wasSlow(e) || w.wasUnansweredAtKill(e) {
+		return w.schedule.longWait()
 	}
-	return s.timeout
+	return w.schedule.timeout
+}
+
+func (w *simulation) wasSlow(e *entry) bool {
+	ran := e.ended.Sub(e.began)
+	timedOut := e.answer.status == 0 && ran > w.schedule.timeout-travelTime && !w.wasDisturbed(e.ended, e.ended)
+
+	return ran > slowRequest+travelTime || timedOut
 }
 
 func (w *simulation) wasUnansweredAtKill(e *entry) bool {
@@ -151,35 +153,10 @@ func (w *simulation) hasWitness(by time.Time) bool {
 	return false
 }
 
-// excuseWait excuses only the wait for a witness, and only if a page warns of it.
+// excuseWait excuses only the wait for a witness, if a page warns of it, and no ordered queue stands for it.
 func (w *simulation) excuseWait(blamesSearch bool) exception {
-	switch {
-	case !blamesSearch, w.hasWitness(time.Now()):
+	if !blamesSearch || w.hasWitness(time.Now()) || w.schedule.app.ordering != "none" {
 		return noException
-	case w.schedule.app.ordering == "none":
-		return waitsForWitness
-	case slices.ContainsFunc(w.Broker.Messages(world.Queue), w.waitsAfterRejection):
-		return noException
-	default:
-		return blocksWitness
 	}
-}
-
-// waitsAfterRejection reports whether the latest outcome of a waiting message is a rejection, which no fault has obscured.
-func (w *simulation) waitsAfterRejection(m fakebroker.Message) bool {
-	w.app.mu.Lock()
-	defer w.app.mu.Unlock()
-
-	b := w.app.bookLocked(m.ID)
-	if len(b.entries) == 0 {
-		return false
-	}
-
-	last := b.entries[len(b.entries)-1]
-	isRetried := w.operator.caseOf(m.ID).mends > 0 // and so waits behind the others
-	metPage := w.app.plan.page.status != 0 && w.app.pageFrom.Add(w.app.plan.page.span).After(last.ended)
-	lostSession := w.app.logoutAt.After(last.began) // the health check after the answer then fails
-	isObscured := metPage || lostSession || w.wasDisturbed(last.ended, time.Now())
-
-	return last.answer == w.app.plan.api.rejection && !isRetried && !isObscured
+	return waitsForWitness
 }

@@ -22,8 +22,6 @@ type operator struct {
 	world   *simulation
 	cases   map[string]*operatorCase // by ID
 	actedAt time.Time
-
-	gaveUpSearch bool // the replicas now run with FORWARD_ON_UNKNOWN=deadletter
 }
 
 type operatorCase struct {
@@ -70,7 +68,7 @@ func (o *operator) look() (isIdle bool) {
 // mend checks in the application only if the dead letter's reason asks for that, or if nothing else will.
 func (o *operator) mend(dead fakebroker.Message, c *operatorCase) {
 	reason := dead.Headers[republish.HeaderPrefix+"reason"]
-	looksUp := o.world.schedule.policy == judge.Lookup && !o.gaveUpSearch
+	looksUp := o.world.schedule.policy == judge.Lookup
 	mustCheck := reason == "unknown-outcome" || !looksUp
 	isSaved, isRunning := o.world.app.stateOf(dead.ID)
 

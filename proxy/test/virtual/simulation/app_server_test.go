@@ -17,15 +17,13 @@ type application struct {
 	world *simulation
 	plan  *appPlan
 
-	mu         sync.Mutex
-	books      map[string]*book     // by ID
-	sessions   map[string]time.Time // the last use, by cookie
-	logins     int
-	logoutAt   time.Time // the latest
-	lookups    int       // of orders
-	pageFrom   time.Time // zero until it is known
-	calmFrom   time.Time // when the bad handlings so far are over
-	isRepaired bool
+	mu       sync.Mutex
+	books    map[string]*book     // by ID
+	sessions map[string]time.Time // the last use, by cookie
+	logins   int
+	lookups  int       // of orders
+	pageFrom time.Time // zero until it is known
+	calmFrom time.Time // when the bad handlings so far are over
 }
 
 // appAnswer is a response of the application or its proxy.
@@ -181,7 +179,6 @@ func (a *application) endSessions() {
 	defer a.mu.Unlock()
 
 	clear(a.sessions)
-	a.logoutAt = time.Now()
 }
 
 // takeOrder begins the work, which goes on whatever becomes of the connection. It returns once the answer is due.
@@ -229,7 +226,7 @@ func (a *application) enter(request *http.Request, e *entry) (*book, handling) {
 	}
 
 	plan, isPlanned := a.plan.orders[b.id]
-	if !isPlanned || a.isRepaired {
+	if !isPlanned {
 		return b, soundHandling(time.Millisecond)
 	}
 

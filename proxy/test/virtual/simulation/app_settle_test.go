@@ -68,22 +68,7 @@ func (w *simulation) calmFrom() time.Time {
 func (w *simulation) remedy(cause exception) {
 	w.logf("OPERATOR ends the wait: %s", cause)
 	w.operator.actedAt = time.Now()
-
-	if cause == waitsForWitness {
-		w.publishOne(&simMessage{id: "witness"}, orderBody("witness", "another", true), false)
-		return
-	}
-
-	w.app.repair() // its gateway's slow 408 would otherwise be retried without a search
-	w.operator.gaveUpSearch = true
-
-	replicas := w.currentReplicas()
-	for _, r := range replicas {
-		r.process.Stop()
-	}
-	for slot, r := range replicas {
-		w.start(slot, r, "FORWARD_ON_UNKNOWN=deadletter")
-	}
+	w.publishOne(&simMessage{id: "witness"}, orderBody("witness", "another", true), false)
 }
 
 func (w *simulation) currentReplicas() []*replica {
@@ -98,14 +83,6 @@ func (w *simulation) warnings() (names []string) {
 		names = append(names, warningsOf(r.process)...)
 	}
 	return names
-}
-
-// repair ends all bad handlings.
-func (a *application) repair() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-
-	a.isRepaired = true
 }
 
 func (a *application) stateOf(id string) (isSaved, isRunning bool) {
