@@ -19,6 +19,9 @@ import (
 // In two cases the message is sent again after that wait, and slowresend.go reports the risk. Under ORDERING, a dead
 // letter would break the order, so the record only waits. After a crash, nobody knows whether the request was slow.
 //
+// The price is a dead letter for each slow request that saves nothing, as on a node that hangs. To resend once no
+// transaction waits for a lock would avoid that, but a full pool or a frozen process holds no lock.
+//
 // The message that made the request also searches at the deadline, without a claim. That early search can only end it
 // as done.
 //

@@ -2,12 +2,10 @@ package search
 
 import (
 	"context"
-	"strings"
 	"sync"
 	"time"
 
 	"rabbitonce/forward"
-	"rabbitonce/proxy/config"
 )
 
 // A search by ID may find an item that is older than the message: an order's row cannot prove "order.paid". So its first
@@ -61,11 +59,6 @@ func (l *looks) whyNoWitness() error {
 		return ErrFoundBefore
 	}
 	return ErrNoWitness
-}
-
-// goesByMark reports whether only an item with the message's mark can count as its work.
-func goesByMark(queue *config.Queue) bool {
-	return queue.Query.Shown == "mark" || strings.Contains(queue.Forward.LookupText, "{mark}")
 }
 
 // lacksProof reports whether what the search finds may be older than the message.
