@@ -19,7 +19,8 @@ import (
 // TestFaults runs for FAULTS_SECONDS (60) with FAULTS_REPLICAS (3), in rounds whose seeds count up from FAULTS_SEED (see
 // firstSeed). FAULTS_ORDERING=1, FAULTS_AUTO_DELETE=1 and FAULTS_JOBS=0 change the mix of queues. FAULTS_DELIVERY_LIMIT (none) puts
 // them under a policy, and FAULTS_BATCH (none) sets FORWARD_BATCH where it is allowed. FAULTS_STORE is redis, postgres or mariadb.
-// FAULTS_SEARCH=1 makes the lookup a search. FAULTS_LOGIN=1 adds a login, whose sessions expire and are revoked.
+// FAULTS_SEARCH=1 makes the lookup a search, and FAULTS_SEARCH_SQL=1 a search in PostgreSQL.
+// FAULTS_LOGIN=1 adds a login, whose sessions expire and are revoked.
 // FAULTS_TTL_SECONDS (none) gives the queues a TTL, which must outlast a round. FAULTS_ZERO_PRIORITY=1 publishes the priority 0.
 // FAULTS_CLOCK_JUMPS=0 leaves out the jumps of the clock, for which every library is compiled once more.
 // FAULTS_BESIDE (none) is the commit of an earlier release, which one replica then runs.
@@ -37,6 +38,8 @@ func TestFaults(t *testing.T) {
 		ttl: time.Duration(setting(t, "FAULTS_TTL_SECONDS", 0)) * time.Second, zeroPriority: setting(t, "FAULTS_ZERO_PRIORITY", 0) > 0,
 		steadyClock: setting(t, "FAULTS_CLOCK_JUMPS", 1) == 0,
 	}
+	queues.searchSQL = setting(t, "FAULTS_SEARCH_SQL", 0) > 0
+	queues.search = queues.search || queues.searchSQL
 	if queues.zeroPriority && queues.ordering {
 		t.Fatal("FAULTS_ZERO_PRIORITY gives all messages one correlation ID, which FAULTS_ORDERING takes for their key: choose one")
 	}

@@ -21,6 +21,7 @@ type mix struct {
 	listings   bool // of dead letters
 	pauses     bool // of all replicas
 	search     bool // in place of the lookup, except for long work
+	searchSQL  bool // that search is a query in the service's database
 	login      bool // with sessions that expire and are revoked
 
 	ttl          time.Duration // of the messages in each source queue; 0: none

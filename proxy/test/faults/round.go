@@ -74,6 +74,9 @@ func (s *stage) fill(h *check.History) error {
 	var err error
 	h.Requests, err = joined(h.Requests, entries)
 	s.service.jobs.takeInto(h.Requests, entries)
+	if s.books != nil && err == nil {
+		h.SearchMisses, err = s.books.take(h.Requests)
+	}
 	return errors.Join(err, s.checkPauses(h), checkShutdowns(h), s.measure())
 }
 

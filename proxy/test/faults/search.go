@@ -38,9 +38,15 @@ func (j *searchJournal) noteRequest(r testkit.Received) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 
-	if _, mark, isStamped := strings.Cut(r.URI, "?mark="); isStamped {
+	if mark := markOf(r); mark != "" {
 		j.ids[mark] = check.ID{Queue: r.Queue, Value: r.Key}
 	}
+}
+
+// markOf returns "" for a request of a queue without a search.
+func markOf(r testkit.Received) string {
+	_, mark, _ := strings.Cut(r.URI, "?mark=")
+	return mark
 }
 
 func (j *searchJournal) idOf(mark string) check.ID {

@@ -127,6 +127,7 @@ type service struct {
 	*testkit.Service
 	jobs     *jobRunner
 	searches *searchJournal
+	books    *books // nil unless the search is a query
 	sessions sessions
 	hidden   atomic.Bool // a stranger answers in its place
 
@@ -136,8 +137,8 @@ type service struct {
 	seen map[string]int // by queue, the IDs of this round that have had a request
 }
 
-func startService() (*service, error) {
-	s := &service{jobs: newJobRunner(), searches: newSearchJournal(), seen: map[string]int{}}
+func startService(books *books) (*service, error) {
+	s := &service{books: books, jobs: newJobRunner(), searches: newSearchJournal(), seen: map[string]int{}}
 	s.sessions.ends = map[string]time.Time{}
 	var err error
 	s.Service, err = testkit.StartService(s.behave)
@@ -169,6 +170,10 @@ func (s *service) behave(r testkit.Received) testkit.Action {
 		action, plan = mannerOf(id).asJob(id, r.Number)
 		s.jobs.start(r, plan)
 	}
+	if mark := markOf(r); mark != "" && s.books != nil {
+		action.Save = func() { s.books.commit(id, mark) }
+	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.hung != nil {

@@ -21,6 +21,7 @@ type stage struct {
 	servers  *testkit.Servers
 	mix      mix
 	service  *service
+	books    *books // nil unless the search is a query
 	wire     *wire
 	prober   *prober
 	store    store
@@ -74,7 +75,13 @@ func (s *stage) open(run programs, n int) error {
 		return err
 	}
 	var err error
-	if s.service, err = startService(); err != nil {
+	if s.mix.searchSQL {
+		if s.books, err = openBooks(); err != nil {
+			return err
+		}
+		maps.Copy(run.settings, s.books.settings())
+	}
+	if s.service, err = startService(s.books); err != nil {
 		return err
 	}
 	if s.prober, err = newProber(s.service.Addr); err != nil {
@@ -193,6 +200,9 @@ func (s *stage) close() error {
 	if s.service != nil {
 		err = errors.Join(err, s.service.Close())
 		s.service.jobs.crash()
+	}
+	if s.books != nil {
+		err = errors.Join(err, s.books.close())
 	}
 	if s.dir != "" {
 		err = errors.Join(err, os.RemoveAll(s.dir))

@@ -126,8 +126,21 @@ func (c *checker) unknownOutcome(s *story, l *Letter) (Remark, bool) {
 		_, open := c.unknownRequest(s, last)
 		return UnknownLastAttempt, open && last.Attempt >= s.queue.MaxAttempts
 	case Lookup:
+		if s.queue.Searches {
+			return c.slowRequest(s)
+		}
 	}
 	return "", false
+}
+
+// slowRequest explains the dead letter of a queue with a search. Only a request that has timed out leads to one.
+func (c *checker) slowRequest(s *story) (Remark, bool) {
+	for _, r := range s.requests {
+		if cause, open := c.unheardRequest(s, r); open {
+			return cause, true
+		}
+	}
+	return UnknownWire, c.lostOnWire(s, 0)
 }
 
 // unknownRequest tells why the outcome of a request can be unknown: there was no answer in time, or something came between it
@@ -136,8 +149,16 @@ func (c *checker) unknownRequest(s *story, r *Request) (Remark, bool) {
 	if r.Job != nil {
 		return UnknownSilent, c.fellSilent(s, r)
 	}
+	if answeredUnknown(r) {
+		return UnknownRequest, true
+	}
+	return c.unheardRequest(s, r)
+}
+
+// unheardRequest is like unknownRequest, but leaves out a request whose prompt end the program must have noticed.
+func (c *checker) unheardRequest(s *story, r *Request) (Remark, bool) {
 	deadline := c.deadline(s, r)
-	if answeredUnknown(r) || c.ended(r).After(deadline.Add(-deadlineSlack)) {
+	if c.ended(r).After(deadline.Add(-deadlineSlack)) {
 		return UnknownRequest, true
 	}
 	gone, _ := c.trouble.endOf(r.Process)
@@ -162,7 +183,7 @@ func (c *checker) lostOnWire(s *story, least int) bool {
 	for i := 1; i < len(s.writes); i++ {
 		claim, dead := s.writes[i-1], s.writes[i]
 		if claim.State == Processing && dead.State == Dead && dead.Unknown && claim.Attempts >= least && !s.sentAs(claim.Attempts) &&
-			(!claim.Unknown || s.queue.Policy == Retry) { // under deadletter nothing is sent after an unknown outcome
+			(!claim.Unknown || s.queue.Policy != DeadLetter) { // under deadletter nothing is sent after an unknown outcome
 			return c.trouble.serviceAway("", claim.At.Add(-storeSlack), dead.At.Add(storeSlack))
 		}
 	}

@@ -37,3 +37,22 @@ func TestOnceUnderSearch(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyASlowRequestLeavesADeadLetterUnderSearch(t *testing.T) {
+	for ended, want := range map[string][]Rule{"50": nil, "40.1": {LetterReason}} {
+		h := parse(t, honest+"= lookup/x\npub 40\nsend 40 c 1 40 "+ended+" 0\nletter unknown-outcome 1")
+		queue := h.Queues["lookup"]
+		queue.Searches = true
+		h.Queues["lookup"] = queue
+
+		var got []Rule
+		for _, violation := range Check(h).Violations {
+			if violation.ID.Value == "x" {
+				got = append(got, violation.Rule)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("a request that ends at %s: %v, want %v", ended, got, want)
+		}
+	}
+}

@@ -21,6 +21,7 @@ type Action struct {
 	Wait  <-chan struct{} // work until this is closed, whether or not the caller is still there
 	Delay time.Duration   // work that long, whether or not the caller is still there
 	Works bool            // then the work is done: see Entry.Worked
+	Save  func()          // if not nil, a single request that Works does its work by this, such as a commit in a database
 	Hang  bool            // then wait until the caller is gone, and answer nothing
 
 	Close bool   // then close the connection without an answer (FIN)
@@ -176,6 +177,9 @@ func (s *Service) handle(w http.ResponseWriter, r *http.Request) {
 	if !work(action, stopped) {
 		s.Journal.end(place, 0, time.Now())
 		panic(http.ErrAbortHandler) // to return would be to answer 200
+	}
+	if action.Works && action.Save != nil {
+		action.Save()
 	}
 	if action.Works {
 		s.Journal.worked(place)
