@@ -94,6 +94,11 @@ func deployDecliningService(t *testing.T) (*fixture.Deployment, fixture.Env) {
 		return testkit.Action{Delay: 10500 * time.Millisecond, Works: strings.HasSuffix(r.Key, "saved"), Status: http.StatusBadRequest}
 	})
 
+	return d, searchByID(d).With(fixture.Env{"FORWARD_CONCURRENCY": "5", "FORWARD_TIMEOUT": "25s"})
+}
+
+// searchByID lets the service list its finished work, and returns the settings that search that list.
+func searchByID(d *fixture.Deployment) fixture.Env {
 	d.Service.Other(func(w http.ResponseWriter, r *http.Request) {
 		for _, entry := range d.Service.Journal.Keys()[r.URL.Query().Get("id")] {
 			if !entry.Worked.IsZero() {
@@ -102,13 +107,11 @@ func deployDecliningService(t *testing.T) (*fixture.Deployment, fixture.Env) {
 		}
 	})
 
-	return d, fixture.Env{
+	return fixture.Env{
 		"FORWARD_ON_UNKNOWN":  "lookup",
 		"FORWARD_LOOKUP_URL":  d.Service.URL + "/search?id={id}",
 		"FORWARD_LOOKUP_TEXT": "<li>{id}</li>",
 		"FORWARD_HEALTH_PATH": "/health",
-		"FORWARD_CONCURRENCY": "5",
-		"FORWARD_TIMEOUT":     "25s",
 	}
 }
 
