@@ -145,9 +145,20 @@ func TestADeadLetterThatTheSearchDidNotFindIsCorrectedAfterAConfirmation(t *test
 	}}
 
 	world.Run(t, searching, func(t *testing.T, w *world.World) {
-		w.HandleGet(world.Always(world.Reply{Status: 204}))
 		w.Script("a", world.Reply{Status: 503}, world.Reply{Status: 400, Body: "no stock"}, world.Reply{Status: 204})
+		w.Script("good", world.Reply{Status: 204})
+		w.HandleGet(func(r world.Request) world.Reply {
+			for _, good := range w.Requests("good") {
+				if mark := good.Header.Get("X-Ref"); strings.HasSuffix(r.Path, mark) {
+					return world.Reply{Body: mark}
+				}
+			}
+			return world.Reply{Status: 204}
+		})
+
 		w.Start("first")
+		w.Publish("good")
+		w.AwaitRequest("good", 1)
 		w.Publish("a")
 		time.Sleep(time.Minute)
 
@@ -160,7 +171,7 @@ func TestADeadLetterThatTheSearchDidNotFindIsCorrectedAfterAConfirmation(t *test
 		v.settle(v.post(address, append(form, "confirmed", page.field("confirmed"))...)).wants(200, "Sent a")
 		time.Sleep(time.Minute)
 
-		w.WantRequests("a #1 503", "a #2 flagged 400", "a #1 flagged 204")
+		w.WantRequests("good #1 204", "a #1 503", "a #2 flagged 400", "a #1 flagged 204")
 		w.Want("the last body", w.Requests("a")[2].Body, "corrected")
 		w.WantFinished()
 	})

@@ -108,7 +108,7 @@ func TestAWitnessFromTheFutureOutranksNoSuccess(t *testing.T) {
 		s.encode(witness{terms: Terms{"id": "new"}, at: now}),
 	}, now)
 
-	if got := ws.candidates(*ws.newest()); len(got) != 1 || got[0].terms["id"] != "new" {
+	if got := ws.candidates(*ws.latest()); len(got) != 1 || got[0].terms["id"] != "new" {
 		t.Errorf("candidates: %+v", got)
 	}
 }

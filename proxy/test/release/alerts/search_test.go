@@ -54,7 +54,12 @@ func broken(r world.Request) world.Reply {
 
 // startSearching starts a replica whose search then finds one success.
 func startSearching(s *scene) {
-	s.HandleGet(findsFirstMessage)
+	s.HandleGet(func(r world.Request) world.Reply {
+		if len(s.Requests("m-0")) == 0 {
+			return purged(r)
+		}
+		return findsFirstMessage(r)
+	})
 	s.replicas = append(s.replicas, s.Start("first"))
 	s.publish(1)
 	s.pass(time.Minute)

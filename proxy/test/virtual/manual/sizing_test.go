@@ -160,6 +160,7 @@ func TestEachTimeoutForALongLockPreventsADoubleBooking(t *testing.T) {
 	must.Equal(t, "rows with a timeout", 3, len(rows))
 	withTimeLimit, withSearch, withNeither := rows[0][1], rows[1][1], rows[2][1]
 	retry := []string{world.RetryUnknown}
+	resendingSearch := append([]string{"ORDERING=queue"}, searchingForTheMark...) // any other leaves a dead letter
 
 	for name, c := range map[string]struct {
 		timeout   string
@@ -168,11 +169,12 @@ func TestEachTimeoutForALongLockPreventsADoubleBooking(t *testing.T) {
 		repeats   bool
 	}{
 		"a time limit":                     {timeout: withTimeLimit, timeLimit: 90 * time.Second, settings: retry},
-		"a time limit and a search":        {timeout: withTimeLimit, timeLimit: 90 * time.Second, settings: searchingForTheMark},
+		"a time limit and a search":        {timeout: withTimeLimit, timeLimit: 90 * time.Second, settings: resendingSearch},
 		"a search":                         {timeout: withSearch, settings: searchingForTheMark},
+		"a search that resends":            {timeout: withSearch, settings: resendingSearch},
 		"neither":                          {timeout: withNeither, settings: retry},
 		"neither, by default":              {timeout: withNeither},
-		"a time limit that stops nothing":  {timeout: withTimeLimit, settings: searchingForTheMark, repeats: true},
+		"a time limit that stops nothing":  {timeout: withTimeLimit, settings: resendingSearch, repeats: true},
 		"the search's timeout, without it": {timeout: withSearch, settings: retry, repeats: true},
 	} {
 		environ := append([]string{"FORWARD_TIMEOUT=" + c.timeout}, c.settings...)

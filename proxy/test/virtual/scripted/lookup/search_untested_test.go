@@ -276,3 +276,36 @@ func TestNothingIsResentBeforeTheSearchHasFoundASuccess(t *testing.T) {
 		app.wantExact("a")
 	})
 }
+
+func TestTheSearchBeforeARequestCountsOnlyWithASession(t *testing.T) {
+	byID := slices.Concat(searchingByPost, []string{
+		`FORWARD_BODY=json:{"ref":"{id}"}`, `FORWARD_LOOKUP_BODY=jq:{ref:$id}`, `FORWARD_LOOKUP_TEXT="ref":"{id}"`,
+	})
+	seesNothing := shopHabits{denied: func(r world.Request) world.Reply {
+		if r.Path == "/search" {
+			return world.Reply{}
+		}
+		return world.Reply{Status: http.StatusUnauthorized}
+	}}
+
+	runShop(t, "a sound search proves itself with the next session", byID, func(_ *testing.T, _ *world.World, app *shop) {
+		app.set(seesNothing)
+		app.start()
+		time.Sleep(5 * time.Second)
+
+		app.revoke()
+		app.publishEach(time.Minute, "good", "done", "undone")
+		app.wantExact("good", "done", "undone")
+	})
+
+	runShop(t, "an ended session hides no older item", byID, func(_ *testing.T, w *world.World, app *shop) {
+		app.orders = []world.Request{{Body: `{"ref":"good"}`}, {Body: `{"ref":"undone"}`}}
+		app.set(seesNothing)
+		app.start()
+		time.Sleep(5 * time.Second)
+
+		app.revoke()
+		app.publishEach(time.Minute, "good", "undone")
+		w.WantQueue(world.Queue, 0, 1)
+	})
+}
