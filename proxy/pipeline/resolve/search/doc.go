@@ -1,4 +1,4 @@
-// Package search finds a message's work with the service's own search (FORWARD_LOOKUP_TEXT).
+// Package search finds a message's work with the service's own search (http.go), or with a query in its database (sql.go).
 //
 // Such a search promises nothing, so each answer needs controls:
 //

@@ -6,8 +6,8 @@ import (
 	"bytes"
 	"flag"
 	"fmt"
+	"regexp"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -50,6 +50,8 @@ func TestCheckProvesAQueryAndItsRemediesWork(t *testing.T) {
 	})
 }
 
+var searchNotice = regexp.MustCompile("search cannot be trusted|search finds messages before they are sent")
+
 func TestAWrongQueryLosesAndRepeatsNothing(t *testing.T) {
 	t.Parallel()
 	const untested = "no success has tested the search"
@@ -76,8 +78,9 @@ func TestAWrongQueryLosesAndRepeatsNothing(t *testing.T) {
 			wantUnsettled(replica, "12", c.saved)
 			wantUnsettled(replica, "13", c.unsaved)
 
-			replica.WaitStatus("the search is down", func(fixture.Status) bool {
-				return strings.Contains(replica.PublicText(), "FORWARD_LOOKUP_BODY")
+			s.Until("the status page names the fault", func() (bool, error) {
+				_, page, err := replica.Get(s.Ctx, "/")
+				return searchNotice.Match(page), err
 			})
 			s.wantEachOnce(s.requests, "11", "12", "13")
 			must.Omit(t, replica.PublicText(), "hunter2", "FORWARD_LOOKUP_TEXT", "check the login", "any cache")
