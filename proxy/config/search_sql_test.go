@@ -20,6 +20,7 @@ var soundQuery = []string{
 
 func TestTheSettingsOfASearchInSQL(t *testing.T) {
 	for settings, want := range map[string]string{
+		"FORWARD_ON_UNKNOWN=retry|FORWARD_LOOKUP_BODY=":                           "",
 		"FORWARD_ON_UNKNOWN=deadletter":                                           "",
 		"FORWARD_LOOKUP_URL=jdbc:mariadb://db/shop?user=reader&password=hunter2":  "",
 		queryOfOrders + " WHERE number = {json:/n}|DEDUP_ID_FROM=json:/n":         "",
