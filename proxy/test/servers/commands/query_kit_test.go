@@ -119,6 +119,13 @@ func (s *sqlShop) publishFailing(when failure, ids ...string) {
 	s.Publish(ids...)
 }
 
+func (s *sqlShop) has(id string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	return s.saved[id] > 0
+}
+
 // wantEachOnce takes s.requests or s.saved.
 func (s *sqlShop) wantEachOnce(counts map[string]int, ids ...string) {
 	s.Helper()

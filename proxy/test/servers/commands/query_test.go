@@ -170,9 +170,16 @@ func TestSettlingByAQuery(t *testing.T) {
 			began := time.Now()
 			s.publishFailing(afterCommit, saved...)
 			s.publishFailing(beforeCommit, unsaved...)
-			replica.WaitSettled("done", 1+len(saved)+len(unsaved))
+			replica.WaitSettled("done", 2)
 
-			t.Logf("%d unknown outcomes against %d rows: %.1f s", *outcomes, *oldRows, time.Since(began).Seconds())
+			published := time.Now()
+			s.Publish("good")
+			s.Until("the good message is saved", func() (bool, error) { return s.has("good"), nil })
+			waited := time.Since(published)
+
+			replica.WaitSettled("done", 2+len(saved)+len(unsaved))
+			t.Logf("%d unknown outcomes against %d rows: %.1f s; a good message waited %.1f s",
+				*outcomes, *oldRows, time.Since(began).Seconds(), waited.Seconds())
 			s.wantEachOnce(s.saved, slices.Concat(saved, unsaved)...)
 			s.NoDeadLetters()
 		})

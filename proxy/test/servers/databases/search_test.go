@@ -3,6 +3,7 @@
 package databases
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"strings"
@@ -175,6 +176,26 @@ func TestAQueryThatCannotSeeNeverReadsAsMissing(t *testing.T) {
 
 		s.url = strings.Replace(s.inbox.ReaderURL(s.inbox.Addr), "hunter2", "hunter3", 1)
 		s.fails(byNumber, "A-17", either(s, "password", "Access denied"), "FORWARD_LOOKUP_URL")
+	})
+}
+
+func TestALockedTableHoldsOneQueryAndNeverReadsAsMissing(t *testing.T) {
+	onBothAtOnce(t, func(s *inboxTest) {
+		s.grantOrders()
+		lock := s.session(either(s, "BEGIN; LOCK TABLE orders", "LOCK TABLES orders WRITE"))
+		asked := s.search(byNumber)
+
+		_, first := asked.Finds(s.Ctx, search.Terms{"id": "A-17"})
+		must.Contain(s.T, fmt.Sprint(first), "did not answer within 10s")
+		must.Contain(s.T, asked.Remedy(first), "not locked", "INDEX")
+
+		ended, end := context.WithCancel(s.Ctx) // a query of its own would fail with that
+		end()
+		_, next := asked.Finds(ended, search.Terms{"id": "A-18"})
+		must.Equal(s.T, "the next error", fmt.Sprint(first), fmt.Sprint(next))
+
+		s.Must(lock.Exec(s.Ctx, either(s, "COMMIT", "UNLOCK TABLES")))
+		s.Until("the query works again", func() (bool, error) { return asked.Finds(s.Ctx, search.Terms{"id": "A-17"}) })
 	})
 }
 
