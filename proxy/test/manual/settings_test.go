@@ -44,7 +44,13 @@ func shownSettings(text string) []string {
 	var settings []string
 	for _, match := range namedVariable.FindAllStringSubmatch(text, -1) {
 		rest, _, _ := strings.Cut(match[3], " #")
-		name, value := match[1], match[2]+strings.Trim(strings.TrimSpace(rest), `"'`)
+		rest = strings.TrimSpace(rest)
+
+		quotes := `"'`
+		if strings.HasPrefix(rest, `"`) { // SQL can end with a quote of its own
+			quotes = `"`
+		}
+		name, value := match[1], match[2]+strings.Trim(rest, quotes)
 
 		switch {
 		case strings.HasPrefix(name, "RABBITONCE_TEST_"), strings.HasPrefix(name, "RABBITONCE_BENCH_"): // of the tests
@@ -70,8 +76,9 @@ func loadShown(setting string, paragraph []string) error {
 		"FORWARD_LOGIN_URL=http://localhost/login", "FORWARD_HEADERS=Authorization: Bearer {login-token}",
 		"FORWARD_STATUS_DONE=201", "FORWARD_HEALTH_PATH=/me",
 	}
+	query := []string{"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=postgres://reader@localhost/shop", "FORWARD_HEALTH_PATH=/me"}
 	surroundings := [][]string{
-		alone, paragraph,
+		alone, paragraph, query,
 		neededForSearch, slices.Concat(neededForSearch, paragraph),
 		login, slices.Concat(login, paragraph),
 	}
