@@ -8,8 +8,13 @@ import (
 	"rabbitonce/proxy/pipeline/resolve/search"
 )
 
-// slowQuery is a tenth of a query's time limit. An unknown outcome takes about five queries, on one connection.
-const slowQuery = time.Second
+const (
+	// slowScan keeps other messages waiting for about a minute after a hundred unknown outcomes. Each takes about five queries,
+	// on one connection.
+	slowScan = 100 * time.Millisecond
+	// slowQuery is a tenth of the time limit. With an index, the time is mostly that of the round trips.
+	slowQuery = time.Second
+)
 
 // checkQuery runs a search in SQL for a made-up message. Unlike a service, a database has no good reason to refuse that.
 func checkQuery(ctx context.Context, subject findingSubject, query *search.Search) []finding {
@@ -30,8 +35,8 @@ func judgeSpeed(subject findingSubject, speed search.Speed) finding {
 	took := fmt.Sprintf("the query takes %s", max(speed.Took.Round(time.Millisecond), time.Millisecond))
 
 	switch {
-	case speed.Scans && speed.Took >= slowQuery:
-		return subject.warn(took+" without an index"+limit, speed.Remedy)
+	case speed.Scans && speed.Took >= slowScan:
+		return subject.warn(took+" without an index, so many unknown outcomes would keep other messages waiting", speed.Remedy)
 	case speed.Scans:
 		return subject.newFinding(levelInfo, took+" without an index. It gets slower as the table grows"+limit, speed.Remedy)
 	case speed.Took >= slowQuery:
