@@ -204,7 +204,8 @@ func TestRowSecurityFailsAQuery(t *testing.T) {
 	s := newInboxTest(t, &shared, testkit.PostgreSQL)
 	s.createOrders()
 	s.exec(`CREATE SCHEMA "Shop"; ALTER TABLE orders SET SCHEMA "Shop"; ALTER TABLE "Shop".orders ENABLE ROW LEVEL SECURITY;
-		CREATE USER tenant PASSWORD 'hunter2' IN ROLE rabbitonce; GRANT USAGE ON SCHEMA "Shop" TO tenant; GRANT SELECT ON "Shop".orders TO tenant`)
+		CREATE USER tenant PASSWORD 'hunter2' IN ROLE rabbitonce;
+		GRANT USAGE ON SCHEMA "Shop" TO tenant; GRANT SELECT ON "Shop".orders TO tenant`)
 	s.url = fmt.Sprintf("postgres://tenant:hunter2@%s/%s?schema=Shop", s.inbox.Addr, s.inbox.Name)
 
 	s.fails(byNumber, "A-17", "ALTER ROLE with BYPASSRLS")
