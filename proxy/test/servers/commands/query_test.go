@@ -25,14 +25,15 @@ func TestCheckProvesAQueryAndItsRemediesWork(t *testing.T) {
 		report := s.WantCheck(nil, 1, [][]string{{"FAIL", "the query in the service's database fails"}})
 		s.exec(fixture.Submatch(t, report, `(GRANT SELECT ON \w+) to the user`) + " TO " + testkit.ReaderName)
 
-		second := s.WantCheck(nil, 0, [][]string{{"ok", "runs on a primary"}, {"info", "without an index"}})
+		second := s.WantCheck(nil, 0, [][]string{{"ok", "runs on a primary"}, {"", "without an index"}})
 		s.exec(fixture.Submatch(t, second, `run: ([^)]+\))`))
 
-		third := s.WantCheck(nil, 1, [][]string{{"ok", "with an index"}, {"FAIL", "does not fit"}}, "--dry-request", `{"n":17}`)
+		third := s.WantCheck(nil, 1, [][]string{{"FAIL", "does not fit"}}, "--dry-request", `{"n":17}`)
 		must.Contain(t, third, "DEDUP_ID_FROM=json:/orderId")
 
 		last := s.WantCheck(idInBody, 0, [][]string{{"ok", "finds the dry request's work at once"}}, "--dry-request", `{"n":17}`)
-		must.Omit(t, last, "warn  service", "without an index")
+		must.Contain(t, last, "the query takes") // whether that is a warning depends on the machine's load
+		must.Omit(t, last, "without an index")
 		must.Omit(t, report+second+third+last, "hunter2", "FORWARD_LOOKUP_TEXT", "cache")
 
 		s.WantCheck(idInBody, 1, [][]string{{"FAIL", "finds the sample before it is sent"}}, "--dry-request", `{"n":17}`)

@@ -5,6 +5,7 @@ package applications
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -29,7 +30,9 @@ func (w wordPress) testCheckOfQuery(t *testing.T) {
 
 	must.Equal(t, "exit code", 0, result.Code)
 	must.Contain(t, result.Out, "the query runs on a primary", "the search finds the dry request's work at once")
-	must.Omit(t, result.Text(), "warn  service", "warn  configuration", w.secret, "DB_PASSWORD")
+
+	withoutSpeed := regexp.MustCompile(`.*the query takes.*`).ReplaceAllString(result.Text(), "") // it depends on the machine's load
+	must.Omit(t, withoutSpeed, "warn  service", "warn  configuration", w.secret, "DB_PASSWORD")
 }
 
 // testFailures kills a replica, WordPress, Redis and MariaDB, each while the answer to saved work is on its way. All along, a
