@@ -8,7 +8,8 @@ import (
 // decideAnswer decides what follows the attempt's request.
 //
 // A late deferral has an unknown outcome, but may just as well come from a service that is busy. If a resolver can tell,
-// the deferral therefore keeps its delay, and causes no dead letter before RETRY_MAX_AGE.
+// the deferral therefore keeps its delay, and causes no dead letter before RETRY_MAX_AGE. The exception is a slow
+// request on a queue with a search (slowrequest.go).
 func (a *Attempt) decideAnswer(result forward.Result) Decision {
 	if a.forbidsResend(result) {
 		return Decision{Step: StepSearch}

@@ -3,6 +3,7 @@ package delivery
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"rabbitonce/dedup"
@@ -50,7 +51,7 @@ func (a *Attempt) lookUp() message.Next {
 		return a.deadLetter(dedup.ReasonUnknownOutcome, nil) // with the last answer, which may say what is invalid
 	}
 	if errors.Is(err, ErrUnresolvable) {
-		unsent := forward.Result{Outcome: forward.Reject, Err: err}
+		unsent := forward.Result{Outcome: forward.Reject, Err: fmt.Errorf("%s, because %w", lookBeforeRetry, err)}
 		return a.deadLetter(dedup.ReasonUnknownOutcome, &unsent)
 	}
 
@@ -129,6 +130,9 @@ func (a *Attempt) searchedInVain() bool {
 	return a.foundNothing && a.deliverer.Cfg.Forward.Searches()
 }
 
+// lookBeforeRetry is in the error of each dead letter whose retry no search protects. The manual names these words.
+const lookBeforeRetry = "look in the service before you retry it"
+
 // explainSearch adds to the error of an unknown outcome what the search has made of it, and so what an operator must do.
 func (a *Attempt) explainSearch(deadLetter *message.DeadLetter) {
 	if deadLetter.Reason != dedup.ReasonUnknownOutcome || !a.deliverer.Cfg.Forward.Searches() {
@@ -140,7 +144,7 @@ func (a *Attempt) explainSearch(deadLetter *message.DeadLetter) {
 	case a.foundNothing:
 		advice = failure.RetryAfterLock
 	case a.lookupErr != nil:
-		advice = "look in the service before you retry it, because the search cannot tell: " + output.ErrText(a.lookupErr)
+		advice = lookBeforeRetry + ", because the search cannot tell: " + output.ErrText(a.lookupErr)
 	default:
 		return
 	}

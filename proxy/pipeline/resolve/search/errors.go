@@ -16,6 +16,7 @@ var (
 	ErrRateLimited   = errors.New("the service's rate limit keeps refusing the search")
 	ErrNoWitness     = errors.New("no success has tested the search yet")
 	ErrFoundBefore   = fmt.Errorf("%w: it finds messages before they are sent", ErrNoWitness)
+	errLookRefused   = fmt.Errorf("%w: %w", ErrNoWitness, ErrRateLimited)
 )
 
 // ErrUnsearchable is wrapped by the error for a message about which no answer could say anything.
@@ -34,10 +35,10 @@ func Remedy(err error) string {
 			"If a restore or a deletion in the service has removed that work, this ends with the next success"
 	case errors.Is(err, ErrFoundBefore):
 		return "search for what only the message's work leaves, such as {mark}"
-	case errors.Is(err, ErrNoWitness):
-		return "this ends when a new message succeeds"
 	case errors.Is(err, ErrRateLimited):
 		return "set FORWARD_RATE below the service's limit for searches, divided by the number of replicas, or raise that limit"
+	case errors.Is(err, ErrNoWitness):
+		return "this ends when a new message succeeds"
 	case errors.Is(err, ErrUnsearchable):
 		return "use only {mark} in FORWARD_LOOKUP_URL and FORWARD_LOOKUP_TEXT"
 	default:

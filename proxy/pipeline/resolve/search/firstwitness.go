@@ -1,11 +1,14 @@
 package search
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"time"
 
 	"rabbitonce/forward"
+	"rabbitonce/proxy/wait"
 )
 
 // A search by ID may find an item that is older than the message: an order's row cannot prove "order.paid". So its first
@@ -19,6 +22,9 @@ const (
 	freeLooks        = 10
 	lookInterval     = time.Minute
 	intervalsPerLook = 50
+
+	// maxLookPause is how long a look, and so its message, waits for a rate limit before one request.
+	maxLookPause = 3 * time.Second
 )
 
 // looks rations the searches before requests, and keeps what the latest has shown. It is safe for concurrent use.
@@ -26,7 +32,7 @@ type looks struct {
 	mu       sync.Mutex
 	count    int
 	latestAt time.Time
-	hasFound bool // the latest look with a clear answer has found its message
+	obstacle error // why the latest look with an answer cannot lead to a witness, or nil
 }
 
 // take reports whether another look may begin, and counts it.
@@ -43,22 +49,19 @@ func (l *looks) take(interval time.Duration) bool {
 	return true
 }
 
-func (l *looks) note(found bool) {
+func (l *looks) note(obstacle error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	l.hasFound = found
+	l.obstacle = obstacle
 }
 
-// whyNoWitness returns ErrFoundBefore or ErrNoWitness.
+// whyNoWitness returns an error that wraps ErrNoWitness.
 func (l *looks) whyNoWitness() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	if l.hasFound {
-		return ErrFoundBefore
-	}
-	return ErrNoWitness
+	return cmp.Or(l.obstacle, ErrNoWitness)
 }
 
 // lacksProof reports whether what the search finds may be older than the message.
@@ -81,7 +84,7 @@ func (r *Resolver) Look(ctx context.Context, request *forward.Request) (isMissin
 	}
 
 	var found bool
-	err = r.inOneSession(ctx, r.search.sentBy(sendOnce, sendOnce), func(search *Search) (err error) {
+	err = r.inOneSession(ctx, r.search.sentBy(sendLook, sendLook), func(search *Search) (err error) {
 		if err := r.confirmNominee(ctx, search); err != nil || !r.lacksProof() {
 			return err
 		}
@@ -89,15 +92,46 @@ func (r *Resolver) Look(ctx context.Context, request *forward.Request) (isMissin
 		found, err = findsInEitherOfTwo(ctx, search, terms)
 		return err
 	})
-	if err != nil || !r.lacksProof() { // the background test reports a fault
+
+	switch {
+	case errors.Is(err, ErrRateLimited):
+		r.looks.note(errLookRefused)
 		return false
+	case err != nil, !r.lacksProof(): // the background test reports a fault
+		return false
+	case !found:
+		r.looks.note(nil)
+		return true
 	}
 
-	r.looks.note(found)
-	if found && r.witnesses.latest() == nil {
+	r.looks.note(ErrFoundBefore)
+	if r.witnesses.latest() == nil {
 		r.report(ctx, ErrFoundBefore)
 	}
-	return !found
+	return false
+}
+
+// sendLook is the sender that sits out one short refusal. A look has several requests, so a rate limit without a burst
+// would otherwise refuse every look.
+func sendLook(ctx context.Context, request func(context.Context) error) error {
+	err := request(ctx)
+	retryAfter, isRefused := asRefusal(err)
+	if !isRefused {
+		return err
+	}
+	if retryAfter > maxLookPause {
+		return ErrRateLimited
+	}
+
+	if err := wait.Sleep(ctx, max(retryAfter, firstPause)); err != nil {
+		return err
+	}
+
+	err = request(ctx)
+	if _, isRefused := asRefusal(err); isRefused {
+		return ErrRateLimited
+	}
+	return err
 }
 
 // confirmNominee makes the nominee the first witness, if there is one and the search shows it. It fails only if further

@@ -20,7 +20,7 @@ func (s *sqlTransport) remedy(err error) string {
 	switch {
 	case errors.Is(err, ErrEchoes), errors.Is(err, ErrIgnoresFilter), errors.Is(err, errRowForAny):
 		return "let FORWARD_LOOKUP_BODY select " + column + ", and only from the rows that have that value: no count, and no OR"
-	case errors.Is(err, errOtherValue):
+	case errors.Is(err, ErrOtherValue):
 		return "let FORWARD_LOOKUP_BODY select " + column + ". If the service stores it in another spelling, search for {mark}"
 	case errors.Is(err, database.ErrMisfit):
 		return "let FORWARD_LOOKUP_BODY search " + column + ". If the service stores it in another spelling, search for {mark}"

@@ -308,7 +308,7 @@ func untestedBy(fault error) status.Untested {
 	switch {
 	case errors.Is(fault, ErrFoundBefore):
 		return status.UntestedFoundBefore
-	case errors.Is(fault, ErrNoWitness):
+	case errors.Is(fault, ErrNoWitness) && !errors.Is(fault, ErrRateLimited): // no success would end the latter
 		return status.UntestedNoSuccess
 	default:
 		return 0

@@ -114,6 +114,45 @@ func TestAnIDThatAColumnOfNumbersRespellsIsLeftToAnOperator(t *testing.T) {
 	})
 }
 
+func TestARetryIsNotSentWhileARowMayBeItsWork(t *testing.T) {
+	t.Parallel()
+	s := newSQLShop(t, testkit.PostgreSQL, byInteger)
+	s.grant()
+
+	replica := s.Start()
+	s.Publish("17")
+	replica.WaitSettled("done", 1)
+
+	s.publishFailing(afterCommit, "007")
+	replica.WaitSettled("dead_letter", 1)
+	s.RunDeadLetters("retry", "--id", "007")
+	replica.WaitSettled("dead_letter", 2)
+
+	must.Contain(t, fmt.Sprint(s.DeadLetters(1)[0].Headers["x-rabbitonce-error"]), "publish it with a new ID")
+	s.wantEachOnce(s.requests, "007")
+}
+
+func TestARowThatBreaksTheQueryIsAFaultOfTheSearch(t *testing.T) {
+	t.Parallel()
+	s := newSQLShop(t, testkit.PostgreSQL, "SELECT number FROM orders WHERE number::int = {id}")
+	s.grant()
+
+	replica := s.Start()
+	for i, id := range []string{"17", "18"} {
+		s.Publish(id)
+		replica.WaitSettled("done", i+1)
+	}
+
+	s.exec("INSERT INTO orders (number) VALUES ('by hand')")
+	s.publishFailing(afterCommit, "21")
+	wantUnsettled(replica, "21", "does not fit")
+
+	s.exec("DELETE FROM orders WHERE number = 'by hand'")
+	replica.WaitSettled("done", 3)
+	s.wantEachOnce(s.requests, "21")
+	s.NoDeadLetters()
+}
+
 func TestHealthyTrafficMakesNoQueries(t *testing.T) {
 	t.Parallel()
 	s := newSQLShop(t, testkit.PostgreSQL, byNumber)

@@ -309,3 +309,58 @@ func TestTheSearchBeforeARequestCountsOnlyWithASession(t *testing.T) {
 		w.WantQueue(world.Queue, 0, 1)
 	})
 }
+
+// oneSearchIn refuses each search that follows another within the interval.
+func oneSearchIn(interval time.Duration) searchFaults {
+	var latest time.Time
+
+	return searchFaults{replace: func(string) *world.Reply {
+		if time.Since(latest) < interval {
+			return &world.Reply{Status: http.StatusTooManyRequests, Header: http.Header{"Retry-After": {fmt.Sprint(interval.Seconds())}}}
+		}
+		latest = time.Now()
+		return nil
+	}}
+}
+
+func TestASearchByIDProvesItselfBehindARateLimit(t *testing.T) {
+	play := func(w *world.World, app *searchApp, interval time.Duration) *world.Replica {
+		app.set(oneSearchIn(interval))
+		r := w.Start("first", searchingByID...)
+
+		for _, id := range []string{"good-1", "good-2", "good-3", "done", "undone"} {
+			time.Sleep(time.Minute)
+			w.Publish(id)
+		}
+		time.Sleep(30 * time.Minute)
+		return r
+	}
+
+	runSearch(t, "a short pause is sat out", func(w *world.World, app *searchApp) {
+		wantGreen(w, play(w, app, time.Second))
+		app.wantExact("done", "undone")
+	})
+
+	runSearch(t, "a long one is named, with a remedy that works", func(w *world.World, app *searchApp) {
+		r := play(w, app, 5*time.Second)
+		app.wantNotice(r, "rate limit keeps refusing the search", "set FORWARD_RATE")
+
+		r.Stop()
+		r.StartAgain(append([]string{"FORWARD_RATE=0.18"}, searchingByID...)...)
+		w.Publish("good-4")
+		time.Sleep(time.Hour)
+		app.wantExact("done", "undone")
+	})
+}
+
+func TestTheDeadLetterOfAnUnsearchableMessageAsksForALook(t *testing.T) {
+	runSearch(t, "a slash in the ID", func(w *world.World, app *searchApp) {
+		app.startWithWitness(searchingByID...)
+		w.Publish("done/17")
+		time.Sleep(time.Minute)
+
+		shown := w.Command("dead-letters", "show", world.Queue, "--id", "done/17").Stdout
+		oneLine := strings.Join(strings.Fields(shown), " ")
+		w.Want("asks for a look: "+shown, strings.Contains(oneLine, "look in the service before you retry it"), true)
+	})
+}
