@@ -23,6 +23,13 @@ const LookInTheService = "Wait until neither the service nor its database can st
 const LookOutsideTheDatabase = "The query cannot show work outside the database, such as a charge at a payment provider, " +
 	"so look there too. A retry would repeat such work: finish that message by hand, and add its value to the query's result."
 
+// CountWhatASuccessLeaves says which rows prove the work. A shop also keeps the cart of an order that has failed.
+const CountWhatASuccessLeaves = "Count only what a successful request leaves, even if it was deleted or archived since."
+
+// BeforeRetryingTheRest precedes the retry that follows a result without rows.
+const BeforeRetryingTheRest = "A failed query has no rows either. Retry only if it has run, and if no work was done outside the database, " +
+	"such as a charge."
+
 // CheckTheService is the same step, as a clause that "If so" can follow.
 const CheckTheService = "check whether the service processed the message, once neither it nor its database can still be working on it " +
 	"(partial work, such as a charge without an order, counts once you have finished it by hand)"
