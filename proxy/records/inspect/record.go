@@ -137,8 +137,8 @@ func optionalTime(t time.Time) *time.Time {
 func lastOutcome(record dedup.Record) string {
 	switch record.State {
 	case dedup.StateDone:
-		if record.Status == 0 { // no HTTP status, as when an operator has marked the message as done
-			return "done"
+		if record.Status == 0 {
+			return "done, without a recorded status: an operator has marked it as done, or a search, a lookup or a report has shown the work"
 		}
 		return fmt.Sprintf("done, HTTP status %d", record.Status)
 	case dedup.StateDead:
