@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -87,7 +88,7 @@ type deadLetterCall struct {
 	lastAlarm     string // why the broker blocked the latest progress, or ""
 	incompleteErr error  // set by readSelection if another reader holds dead letters
 
-	expect  string           // the option --expect
+	answers *bufio.Reader    // standard input, which can hold the answers to several questions
 	selects selectFunc       // for readSelection; nil stands for Select
 	scan    deadletters.Scan // set by readSelection
 }
@@ -173,6 +174,20 @@ func declareSelector(flags *flag.FlagSet, selector *letter.Selector) (words *[]s
 	}
 
 	return words
+}
+
+// declareRound declares the option --expect, which leads from one of the guided steps to the next.
+func (c *deadLetterCall) declareRound(flags *flag.FlagSet) {
+	const usage = "the `checksum` that list or done has printed, so that the retry sends only what the query has covered"
+
+	flags.Func("expect", usage, func(text string) (err error) {
+		if c.selector.Round != nil && c.selector.Round.String() != text {
+			return errors.New("it is given more than once, but takes only one value")
+		}
+
+		c.selector.Round, err = letter.ParseRound(text)
+		return err
+	})
 }
 
 // declareRate declares the option --rate. The result returns its value, or else the queue's default.

@@ -35,25 +35,23 @@ type bulkAction struct {
 	// review, if not nil, prints what the operator should know about the selection, also with --yes.
 	review func(context.Context, *deadLetterCall, deadletters.Selection) error
 
-	all    bool   // the option --all
-	yes    bool   // the option --yes
-	expect string // the option --expect
+	all bool // the option --all
+	yes bool // the option --yes
 }
 
 // declare declares the options that all bulk actions have, and returns the action that runs b.
 func (b *bulkAction) declare(flags *flag.FlagSet) action {
 	flags.BoolVar(&b.all, "all", false, "select all dead letters")
 	flags.BoolVar(&b.yes, "yes", false, "do not ask")
-	flags.Func("expect", "the `checksum` that list or done has printed, so that the retry sends only what the query has covered",
-		setOnce(&b.expect))
 
-	return withSelector(flags, b.selectAndRun)
+	call := new(deadLetterCall)
+	call.declareRound(flags)
+	return call.withSelector(flags, b.selectAndRun)
 }
 
 // selectAndRun applies the action to the selected dead letters, and prints the result even after an error.
 func (b *bulkAction) selectAndRun(ctx context.Context, c *deadLetterCall) error {
 	c.selects = b.selects
-	c.expect = b.expect
 	if b.deletes {
 		c.queue = c.queue.ForDeletion()
 	}
@@ -147,7 +145,7 @@ func (b *bulkAction) selectAndConfirm(ctx context.Context, c *deadLetterCall) (d
 	}
 
 	isStep := c.selector.Except || b.removes && c.selector.List != nil
-	if b.expect != "" && !isStep {
+	if c.selector.Round != nil && !isStep {
 		return deadletters.Selection{}, output.Usagef("--expect belongs to done or discard with --ids, or to retry with --except")
 	}
 
@@ -155,6 +153,7 @@ func (b *bulkAction) selectAndConfirm(ctx context.Context, c *deadLetterCall) (d
 	if errors.As(err, new(deadletters.SeveralEventsError)) {
 		return selected, fmt.Errorf("nothing was changed: %w, with --type and --routing-key", err)
 	}
+	err = c.addStepAfterRefusal(err)
 
 	// An ID with a reason stands for one event, whose work the operator has looked for. Only conflicts come in numbers.
 	meansOneEvent := len(c.selector.Reasons) > 0 && !slices.Contains(c.selector.Reasons, dedup.ReasonConflict.String())
@@ -247,8 +246,8 @@ func retryAction() Command {
 		Short:     "put dead letters back into their queue",
 		Long: "Works as redrive does, but needs a selection and sends only one of equal copies.\n\n" + leftOutHelp + "\n\n" +
 			"A list in --ids or --except asks for unknown outcomes and old dead letters, and needs no store. --except leaves out, and names,\n" +
-			"each dead letter whose value is in the list or shared with another event, or that has none. It asks first if nothing shows that\n" +
-			"the list belongs to these dead letters.",
+			"each dead letter whose value is in the list or shared with another event, or that has none. It asks first. With --expect,\n" +
+			"it sends nothing unless the list is a result without rows.",
 		setup: setupRetryAction,
 	}
 }
@@ -265,8 +264,13 @@ func setupRetryAction(flags *flag.FlagSet) action {
 				c.printWarning(selected.RetryWarning())
 			}
 
+			send := c.queue.Retry
+			if c.selector.Round != nil {
+				send = c.queue.RetryMissing
+			}
+
 			began := time.Now()
-			result, err := c.queue.Retry(ctx, selected.Names, rate(c.queue.DefaultRate()), c.printProgress)
+			result, err := send(ctx, selected.Names, rate(c.queue.DefaultRate()), c.printProgress)
 			if result.Changed > 0 {
 				result.Notes = append(result.Notes, "Any that fail again return as dead letters. To check: "+c.commandFor("groups"))
 			}
@@ -277,23 +281,25 @@ func setupRetryAction(flags *flag.FlagSet) action {
 	return retry.declare(flags)
 }
 
-// reviewRest refuses a retry with --except that the query has not covered. It asks if the list has never matched.
+// reviewRest shows what a retry with --except rests on, and asks.
 func (b *bulkAction) reviewRest(ctx context.Context, c *deadLetterCall, selected deadletters.Selection) error {
-	list := c.scan.List
-
-	switch {
-	case !c.selector.Except, c.expect == list.RestChecksum: // done prints that checksum only after a match
-		return nil
-	case c.expect != "" && c.expect != list.Checksum:
-		return output.RefusedError{Text: "nothing was retried: the dead letters or the list have changed since this command was printed, " +
-			"so the query may not cover them. " + c.beginAgain()}
-	case !list.MatchesNone(), b.yes:
+	if !c.selector.Except {
 		return nil
 	}
 
-	c.printUnmatched(list)
-	c.printWarning(noMatchWarning)
-	return c.confirm(ctx, fmt.Sprintf("Retry all %d dead letter(s) of %s?", selected.Count, c.queue.Name()))
+	if c.selector.Round != nil {
+		c.printEmptyResult()
+	} else {
+		list := c.scan.List
+		c.printNote(fmt.Sprintf("The list has %s. Of the dead letters' values, found: %d, missing: %d",
+			output.Plural(list.Values, "value"), len(list.Found), list.Rest))
+		c.printWarning("if the list is cut off, or an export has changed its values, the retry repeats work")
+	}
+
+	if b.yes {
+		return nil
+	}
+	return c.confirm(ctx, fmt.Sprintf("Retry %d dead letter(s) of %s?", selected.Count, c.queue.Name()))
 }
 
 func doneAction() Command {
@@ -331,7 +337,7 @@ func setupDoneAction(flags *flag.FlagSet) action {
 
 			result.Notes = append(result.Notes, c.howToUndo(result, path)...)
 			if err == nil || result.Refused > 0 {
-				result.Notes = append(result.Notes, c.stepAfterDone()...)
+				result.Notes = append(result.Notes, c.stepAfterDone(selected, result)...)
 			}
 			return result, err
 		},
@@ -348,7 +354,7 @@ func (c *deadLetterCall) howToUndo(result deadletters.Result, path string) []str
 		return []string{"To undo: " + c.commandFor("import", append([]string{path}, options...)...)}
 	case options != nil:
 		undo := c.commandFor("import", append([]string{"-"}, options...)...)
-		return []string{"To undo, with an export from before: " + undo + " <" + exportFile(c.selector.Until, c.expect)}
+		return []string{"To undo, with an export from before: " + undo + " <" + exportFile(c.selector.Until, c.selector.Round)}
 	default:
 		return nil
 	}
@@ -382,7 +388,7 @@ func setupDiscardAction(flags *flag.FlagSet) action {
 			result.Notes = append(result.Notes, c.howToUndo(result, path)...)
 			standsForDone := !c.queue.CanRecordSuccess() && slices.Contains(c.selector.Reasons, dedup.ReasonUnknownOutcome.String())
 			if err == nil && standsForDone {
-				result.Notes = append(result.Notes, c.stepAfterDone()...)
+				result.Notes = append(result.Notes, c.stepAfterDone(selected, result)...)
 			}
 			return result, err
 		},

@@ -21,7 +21,7 @@ const editHelp = "Opens the body in VISUAL, EDITOR or vi, unless --file or --kee
 	"A conflict, or a message without an ID, is sent under a new ID,\n" +
 	"in the place that DEDUP_ID_FROM names.\n" +
 	"Asks first if the work may be done already, if another dead letter without an ID has the same body,\n" +
-	"and before the new ID overwrites a value.\n" +
+	"and before the new ID overwrites a value. It then offers to discard those with the same body.\n" +
 	"Saves the original dead letter in the current folder, if it can. import restores it."
 
 func editAction() Command {
@@ -191,7 +191,7 @@ func (o *editOptions) send(ctx context.Context, c *deadLetterCall, detail deadle
 		correction.BackupPath = o.backup.pathFor(c)
 	}
 
-	err := sendCorrection(ctx, c, detail.Name, correction)
+	err := o.sendCorrection(ctx, c, detail.Name, correction)
 	unconfirmed, needsConfirmation := errors.AsType[deadletters.UnconfirmedError](err)
 	if !needsConfirmation {
 		return err
@@ -213,11 +213,11 @@ func (o *editOptions) send(ctx context.Context, c *deadLetterCall, detail deadle
 	}
 
 	correction.Confirmed = true
-	return sendCorrection(ctx, c, detail.Name, correction)
+	return o.sendCorrection(ctx, c, detail.Name, correction)
 }
 
 // sendCorrection calls Queue.Edit once, and prints the result if the message was sent.
-func sendCorrection(
+func (o *editOptions) sendCorrection(
 	ctx context.Context, c *deadLetterCall, name letter.Name, correction deadletters.Correction,
 ) error {
 	ctx, stop := c.untilSignal(ctx)
@@ -237,7 +237,39 @@ func sendCorrection(
 	text := fmt.Sprintf("sent to %s with the ID %s\n", c.queue.Name(), output.DisplayID(edited.ID))
 	text += "It can fail again. To see the outcome: " + c.inspectCommandFor(edited.ID) + "\n"
 	printErr := c.printResult(edited, text)
+	if err == nil && len(edited.SameBody) > 0 {
+		err = o.offerToDiscard(ctx, c, edited.SameBody)
+	}
 	return errors.Join(err, printErr)
+}
+
+// offerToDiscard asks about the twins of a message without an ID. --yes does not discard them, because they may be separate
+// orders.
+func (o *editOptions) offerToDiscard(ctx context.Context, c *deadLetterCall, twins []letter.Name) error {
+	names := letter.Names{}
+	var texts []string
+	for _, name := range twins {
+		names[name] = true
+		texts = append(texts, name.String())
+	}
+
+	question := fmt.Sprintf("Are the other %d the same message? Discard them?", len(names))
+	if o.yes || c.json || c.confirm(ctx, question) != nil {
+		c.printNote("If they are the same message, discard them now, because edit will not warn of this one again: " +
+			c.commandFor("discard", "--name", letter.JoinList(texts)))
+		return nil
+	}
+
+	backup := backupOptions{event: "discarded", none: o.backup.none}
+	result, path, err := backup.run(c, deadletters.Selection{Count: len(names)}, func(file deadletters.Backup) (deadletters.Result, error) {
+		return c.queue.Discard(ctx, names, file, c.printProgress)
+	})
+
+	c.printf("discarded: %d\n", result.Changed)
+	for _, note := range c.howToUndo(result, path) {
+		c.printf("%s\n", note)
+	}
+	return err
 }
 
 // readInput reads a whole file, or standard input for the path "-".

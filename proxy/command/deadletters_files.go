@@ -77,7 +77,8 @@ func importAction() Command {
 		Arguments: "QUEUE FILE",
 		Short:     "add the dead letters of an export or a backup",
 		Long: "They go to the dead-letter queue, not to the service. Those that are there already are skipped. " +
-			"FILE - is standard input.",
+			"FILE - is standard input.\n" +
+			"Fails if an unknown outcome among them is still marked as done, and prints how to undo that.",
 		setup: setupImportAction,
 	}
 }
@@ -120,7 +121,20 @@ func runImport(ctx context.Context, c *deadLetterCall, undo deadletters.Period) 
 		text += "To decide about them again: " + c.commandFor("list", "--reason", dedup.ReasonUnknownOutcome.String()) + "\n"
 	}
 	printErr := c.printResult(result, text)
+
+	for _, dead := range result.StillDone {
+		c.printNote(dead.String())
+	}
+	if stillDone, ok := errors.AsType[deadletters.StillDoneError](err); ok {
+		err = fmt.Errorf("%w. %s", err, c.undoStep(stillDone.Recorded))
+	}
 	return errors.Join(err, printErr)
+}
+
+// undoStep leads to the import of the same dead letters that forgets the successes of a period.
+func (c *deadLetterCall) undoStep(recorded deadletters.Period) string {
+	path := c.args[1]
+	return withSameInput(path, "To undo a wrong done") + c.commandFor("import", path, "--undo-done", recorded.String())
 }
 
 func undoDone(ctx context.Context, c *deadLetterCall, input io.Reader, recorded deadletters.Period) (deadletters.Imported, error) {

@@ -124,6 +124,7 @@ func setupListAction(flags *flag.FlagSet) action {
 	asSQL := flags.Bool("sql", false, "like --values, but quoted and comma-separated, for IN (...)")
 
 	call := &deadLetterCall{showsValues: true}
+	call.declareRound(flags)
 	return call.withSelector(flags, func(ctx context.Context, c *deadLetterCall) error {
 		printsValues := *onlyValues || *asSQL
 
@@ -132,6 +133,8 @@ func setupListAction(flags *flag.FlagSet) action {
 			return output.Usagef("--bodies needs --json")
 		case printsValues && c.json:
 			return output.Usagef("give either --values or --json, which has the values with --by")
+		case c.selector.Round != nil && (!printsValues || c.selector.List != nil):
+			return output.Usagef("--expect continues the guided steps: give it with --values or --sql, and without a list")
 		case printsValues:
 			return printValues(ctx, c, *asSQL)
 		default:
@@ -176,7 +179,9 @@ func (c *deadLetterCall) printListTable(listing deadletters.Listing) error {
 	rows := []string{"NAME\tDEAD AT\tREASON\tSTATUS\tID\tVALUE\tEVENT\tBODY\tCAUSE"}
 	for _, dead := range listing.DeadLetters {
 		id := output.DisplayID(output.ListedID(dead.ID))
-		if dead.Succeeded {
+		if dead.WithoutStatus {
+			id += " (succeeded since, without a recorded status)"
+		} else if dead.Succeeded {
 			id += " (succeeded since)"
 		}
 		if dead.Copies > 1 {

@@ -9,29 +9,26 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/deadletters"
 	"rabbitonce/proxy/deadletters/letter"
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/status/failure"
 )
 
-// This file leads from one step to the next, when one query settles many unknown outcomes: list prints the values and the
-// done command, and done prints the retry of the rest. --until keeps later dead letters out of both commands. Older ones can
-// appear too, through an import, so each step passes a checksum to the next in --expect.
-
-const noMatchWarning = "the list has no value of these dead letters. A query that has failed looks the same, and so do " +
-	"the wrong column, several columns and the file of an earlier query. " +
-	"Retry only if none of their work was done, not even outside the database, such as a charge at a payment provider"
+// This file leads from one step to the next, when queries settle many unknown outcomes: see deadletters.Verdict. list prints
+// the values and the done command. done leads back to list, which then prints the retry. --until keeps later dead letters out
+// of all steps, and --expect passes the letter.Round along.
 
 const timeInFileName = "20060102-150405"
 
 // exportFile names the export that stands in for the backup of done. The arguments are options of done, so that it can
 // name the same file in its undo.
-func exportFile(until time.Time, checksum string) string {
-	if checksum == "" {
+func exportFile(until time.Time, round *letter.Round) string {
+	if round == nil {
 		return "backup.jsonl"
 	}
-	return output.ShellQuote("backup-" + until.UTC().Format(timeInFileName) + "-" + checksum + ".jsonl")
+	return output.ShellQuote("backup-" + until.UTC().Format(timeInFileName) + "-" + round.Checksum + ".jsonl")
 }
 
 // printValues prints only the values of the selected dead letters, and to standard error what to do with them.
@@ -100,32 +97,64 @@ func (c *deadLetterCall) stepsAfterList(question *deadletters.Question, scan dea
 		return slices.Concat(lines, []string{output.Sentence(several.Error())}, c.listsOfEachEvent(several))
 	}
 
+	answerFile := "saved-" + time.Now().UTC().Format(timeInFileName) + ".txt" // not that of an earlier listing
+	if c.selector.Round != nil {
+		retry := c.retryCommand(question.Until, &question.Round, answerFile)
+		return append(lines, "Run the same query for these values, and save its result as "+answerFile+".", "Then: "+retry)
+	}
+
 	if c.selector.By.IsID() {
 		lines = append(lines, "These are message IDs. If the application does not save those, begin again. "+describePlaces(question.Places))
 	}
 
-	answerFile := "saved-" + time.Now().UTC().Format(timeInFileName) + ".txt" // not that of an earlier listing
-
 	return append(lines,
-		fmt.Sprintf("Ask the application's database which of these %s it has, once neither can still be working on the requests. "+
-			"Include drafts and deleted items.", output.Plural(len(question.Values), "value")),
-		"The query must prove this event's work: an order's row shows that it was created, but not that it was paid.",
-		"Let it select only that same value, and save its result as "+answerFile+".",
+		fmt.Sprintf("Ask the application's database which of these %s it has, once neither can still be working on the requests.",
+			output.Plural(len(question.Values), "value")),
+		failure.CountWhatASuccessLeaves+" An order's row does not prove that it was paid.",
+		"Select only that same value, and save the result as "+answerFile+".",
 		failure.LookOutsideTheDatabase,
-		"The next step settles those, and prints how to retry the rest: "+c.doneCommand(question, answerFile))
+		"Then: "+c.doneCommand(question.Until, &question.Round, answerFile))
 }
 
-// doneCommand returns the command that settles the dead letters in answerFile. In a container, that file is outside.
-func (c *deadLetterCall) doneCommand(question *deadletters.Question, answerFile string) string {
+// doneCommand returns the command that settles the dead letters in answerFile.
+func (c *deadLetterCall) doneCommand(until time.Time, round *letter.Round, answerFile string) string {
 	action := c.actionForFinishedWork()
-	options := append(c.stepOptions(question.Until), "--expect", question.Checksum)
 	if canWriteHere() {
-		return c.commandFor(action, append(options, "--ids", answerFile)...)
+		return c.stepCommand(action, until, round, "--ids", answerFile)
 	}
 
 	// It appends, because a second run of the command no longer finds what the first has removed.
-	backup := c.commandFor("export", c.listedOptions(question.Until)...) + " >>" + exportFile(question.Until, question.Checksum)
-	return backup + " && " + c.commandFor(action, append(options, "--ids", "-", "--no-backup", "--yes")...) + " <" + answerFile
+	backup := c.commandFor("export", c.listedOptions(until)...) + " >>" + exportFile(until, round)
+	return backup + " && " + c.stepCommand(action, until, round, "--ids", "-", "--no-backup", "--yes") + redirectFrom(answerFile)
+}
+
+// retryCommand returns the command that retries the dead letters of a round, if answerFile has no rows.
+func (c *deadLetterCall) retryCommand(until time.Time, round *letter.Round, answerFile string) string {
+	if canWriteHere() {
+		return c.stepCommand("retry", until, round, "--except", answerFile)
+	}
+	return c.stepCommand("retry", until, round, "--except", "-") + redirectFrom(answerFile)
+}
+
+// redirectFrom passes a file to a command in a container, for which that file is outside.
+func redirectFrom(path string) string {
+	if path == "-" {
+		return ""
+	}
+	return " <" + output.ShellQuote(path)
+}
+
+// stepCommand returns a command on the listed unknown outcomes and their values. It keeps the option --column.
+func (c *deadLetterCall) stepCommand(action string, until time.Time, round *letter.Round, more ...string) string {
+	options := c.listedOptions(until)
+	if !c.selector.By.IsID() {
+		options = append(options, "--by", c.selector.By.String())
+	}
+	if c.list.column != "" && action != "list" {
+		options = append(options, "--column", c.list.column)
+	}
+
+	return c.commandFor(action, slices.Concat(options, []string{"--expect", round.String()}, more)...)
 }
 
 // listsOfEachEvent returns the commands that list the values of the most frequent events, one event each.
@@ -150,55 +179,66 @@ func (c *deadLetterCall) listsOfEachEvent(several deadletters.SeveralEventsError
 	return lines
 }
 
-// stepAfterDone returns the notes that lead from settling the list of --ids to the retry of the rest.
-func (c *deadLetterCall) stepAfterDone() (notes []string) {
-	if c.expect == "" || c.selector.Until.IsZero() { // no listing has led here, so the query may not cover the rest
+// stepAfterDone returns the note that leads on, once the dead letters in the list of --ids are settled.
+func (c *deadLetterCall) stepAfterDone(selected deadletters.Selection, result deadletters.Result) []string {
+	round, until := c.selector.Round, c.selector.Until
+	if round == nil || until.IsZero() { // no listing has led here, so the query may not cover the rest
 		return nil
 	}
 
 	list := c.scan.List
-	if c.expect != list.Checksum {
-		return []string{"The dead letters have changed since the listing, so the query may not cover the rest. " + c.beginAgain()}
+	switch {
+	case list.Verdict == deadletters.VerdictNone:
+		return []string{withSameInput(c.list.ids, "To retry them") + c.retryCommand(until, round, c.list.ids)}
+	case list.Rest == 0:
+		return nil
+	default:
+		next := list.NextRound(*round, selected, result)
+		return []string{"A result can lack rows, so ask again for the rest: " + c.stepCommand("list", until, &next, "--sql")}
 	}
-
-	expect := list.RestChecksum
-	if list.MatchesNone() {
-		expect = list.Checksum // with which the retry asks
-		notes = append(notes, "Warning: "+noMatchWarning+".")
-	} else {
-		notes = append(notes, "Before you retry the rest, look for their work outside the database, such as a charge at a payment provider.")
-	}
-
-	options := append(c.stepOptions(c.selector.Until), "--expect", expect, "--except", c.list.ids)
-	if c.list.column != "" {
-		options = append(options, "--column", c.list.column)
-	}
-
-	purpose := "To retry the rest"
-	if c.list.ids == "-" {
-		purpose += ", with the same input"
-	}
-	return append(notes, purpose+": "+c.commandFor("retry", options...))
 }
 
-// beginAgain leads back to the first step.
-func (c *deadLetterCall) beginAgain() string {
-	options := append(c.unknownOutcomesWithout("until"), "--by", c.selector.By.String(), "--values")
-	return "Begin again, with a new query: " + c.commandFor("list", options...)
+// addStepAfterRefusal adds the next step to the error of a retry that has come too early.
+func (c *deadLetterCall) addStepAfterRefusal(err error) error {
+	round, until := c.selector.Round, c.selector.Until
+
+	switch {
+	case errors.Is(err, deadletters.ErrFoundMore):
+		path := c.list.except
+		return fmt.Errorf("%w. %s%s", err, withSameInput(path, "Settle those first"), c.doneCommand(until, round, path))
+	case errors.Is(err, deadletters.ErrOutdated):
+		return fmt.Errorf("%w. Ask again: %s", err, c.stepCommand("list", until, round, "--sql"))
+	default:
+		return err
+	}
+}
+
+// withSameInput introduces a command that reads the same file.
+func withSameInput(path, purpose string) string {
+	if path == "-" {
+		return purpose + ", with the same input: "
+	}
+	return purpose + ": "
+}
+
+// printEmptyResult shows the result on which a guided retry rests.
+func (c *deadLetterCall) printEmptyResult() {
+	outline := c.selector.List.Outline
+	if len(outline) == 0 {
+		c.printNote("The result is empty.")
+	} else {
+		c.printNote("The result has only:")
+	}
+
+	for _, line := range outline {
+		c.printNote("  " + republish.Shorten(line))
+	}
+	c.printNote(failure.BeforeRetryingTheRest)
 }
 
 // listedOptions returns the options that select the listed unknown outcomes at any later time.
 func (c *deadLetterCall) listedOptions(until time.Time) []string {
 	return append(c.unknownOutcomesWithout("until"), "--until", output.FormatMoment(until))
-}
-
-// stepOptions is like listedOptions, but also compares the same values.
-func (c *deadLetterCall) stepOptions(until time.Time) []string {
-	options := c.listedOptions(until)
-	if !c.selector.By.IsID() {
-		options = append(options, "--by", c.selector.By.String())
-	}
-	return options
 }
 
 // unknownOutcomesWithout is like selectionWithout, but selects only unknown outcomes unless the operator has given reasons.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"flag"
@@ -90,7 +91,8 @@ func (c *deadLetterCall) printListReport(report *deadletters.ListReport) {
 		c.printNote(fmt.Sprintf("  %s  (%s)", dead.Member, dead.Doubt))
 	}
 
-	if !c.selector.Except { // otherwise done has removed those that match
+	isJudged := report.Verdict == deadletters.VerdictNone || report.Verdict == deadletters.VerdictFound // only headings are left
+	if !c.selector.Except && !isJudged {                                                                // with --except, done may have removed those that match
 		c.printUnmatched(report)
 	}
 }
@@ -112,7 +114,10 @@ func (c *deadLetterCall) printUnmatched(report *deadletters.ListReport) {
 // confirm asks the operator. If standard input has supplied the list, it asks on the terminal.
 func (c *deadLetterCall) confirm(ctx context.Context, question string) error {
 	if c.list.path() != "-" || !c.host.HasTerminal() {
-		return c.confirmFrom(ctx, c.host.Stdin(), question)
+		if c.answers == nil {
+			c.answers = bufio.NewReader(c.host.Stdin())
+		}
+		return c.confirmFrom(ctx, c.answers, question)
 	}
 	return c.confirmOnTerminal(ctx, question)
 }

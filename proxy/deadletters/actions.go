@@ -37,7 +37,8 @@ type Result struct {
 	AtLimit    bool            `json:"-"` // the pass has ended at its limit, and not at the end of the queue
 
 	found    letter.Names
-	complete bool // the pass has ended without an error
+	changed  letter.Names // only if the action selects by name
+	complete bool         // the pass has ended without an error
 }
 
 // action describes a pass that changes the selected dead letters.
@@ -137,6 +138,7 @@ func (q *Queue) apply(ctx context.Context, act action, onProgress ProgressFunc) 
 	result.AtLimit = pass.LimitReached()
 	result.Refused = run.refused.Count
 	result.found = run.found
+	result.changed = run.changed.Names
 	result.complete = err == nil
 	return result, errors.Join(run.firstRefusal, err)
 }

@@ -33,16 +33,20 @@ func (f *duplicateFinder) hash(dead republish.DeadLetter) uint64 {
 	return maphash.Comparable(f.seed, [3]uint64{idHash, bodyHash, kindHash})
 }
 
-// warning names the duplicates of a dead letter that is corrected. It is "" if there are none.
-func (f *duplicateFinder) warning(corrected republish.DeadLetter) string {
-	wanted := f.hash(corrected)
-
-	var names []letter.Name
+// of returns the names of the duplicates of a dead letter.
+func (f *duplicateFinder) of(dead republish.DeadLetter) (names []letter.Name) {
+	wanted := f.hash(dead)
 	for _, other := range f.seen {
 		if other.hash == wanted {
 			names = append(names, other.name)
 		}
 	}
+	return names
+}
+
+// warning names the duplicates of a dead letter that is corrected. It is "" if there are none.
+func (f *duplicateFinder) warning(corrected republish.DeadLetter) string {
+	names := f.of(corrected)
 
 	switch {
 	case len(names) == 0:

@@ -52,6 +52,9 @@ func (e UnconfirmedError) Error() string {
 type Edited struct {
 	ID     string `json:"id"`               // under which the message was sent
 	Backup string `json:"backup,omitempty"` // the file with the original dead letter
+
+	// SameBody names the other dead letters without an ID that have its body. Nothing will mark them as its twins later.
+	SameBody []letter.Name `json:"same_body,omitempty"`
 	Result
 }
 
@@ -121,6 +124,9 @@ func (r *editRun) pass(ctx context.Context, name letter.Name, onProgress Progres
 		ID:     r.sentID,
 		Backup: r.savedIn,
 		Result: result,
+	}
+	if r.replaced != nil && r.replaced.ID == "" && result.Changed > 0 {
+		edited.SameBody = r.duplicates.of(*r.replaced)
 	}
 	return edited, errors.Join(r.inputErr, err)
 }

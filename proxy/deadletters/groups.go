@@ -131,13 +131,13 @@ type groupCollector struct {
 
 // add counts a dead letter in the group for its reason, status and cause, and creates the group if necessary.
 // A copy of an earlier dead letter is ignored.
-func (c *groupCollector) add(dead republish.DeadLetter, succeeded bool) {
+func (c *groupCollector) add(dead republish.DeadLetter, since success) {
 	counts := c.seen.add(dead)
 	if !counts {
 		return
 	}
 
-	if succeeded {
+	if since.isRecorded {
 		c.succeeded++
 	} else if letter.HasReason(dead, dedup.ReasonUnknownOutcome) {
 		c.undecided++
@@ -164,7 +164,7 @@ func (c *groupCollector) add(dead republish.DeadLetter, succeeded bool) {
 
 	c.groups[index].add(dead.DeadAt.UTC())
 	c.groups[index].addEvent(letter.EventOf(dead))
-	if succeeded {
+	if since.isRecorded {
 		c.groups[index].Succeeded++
 	}
 }

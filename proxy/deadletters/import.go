@@ -24,12 +24,21 @@ type Imported struct {
 	Imported int `json:"imported"`
 	Present  int `json:"present"` // left out, because the queue has them already
 
-	Forgotten int `json:"forgotten,omitempty"` // successes that UndoDone has deleted
+	Forgotten int         `json:"forgotten,omitempty"`  // successes that UndoDone has deleted
+	StillDone []StillDone `json:"still_done,omitempty"` // with a StillDoneError
 }
 
 // Import adds the dead letters of an export to the dead-letter queue. It skips those that are already there, so it can
 // be repeated. At an invalid line it returns a UsageError; the lines before that are imported.
+// It returns a StillDoneError if an unknown outcome of the export is marked as done.
 func (q *Queue) Import(ctx context.Context, from io.Reader, onProgress ProgressFunc) (Imported, error) {
+	records := q.openRecords()
+	defer records.close()
+
+	return q.importAndCheck(ctx, from, &successCheck{records: records}, onProgress)
+}
+
+func (q *Queue) importAndCheck(ctx context.Context, from io.Reader, successes *successCheck, onProgress ProgressFunc) (Imported, error) {
 	copiesInQueue, err := q.countCopies(ctx, onProgress)
 	if err != nil {
 		return Imported{}, err
@@ -45,8 +54,12 @@ func (q *Queue) Import(ctx context.Context, from io.Reader, onProgress ProgressF
 		unmatchedCopies: copiesInQueue,
 		publisher:       publisher,
 		progress:        progress,
+		successes:       successes,
 	}
 	err = run.importLines(ctx, archive.NewReader(from))
+	if err == nil {
+		run.result.StillDone, err = successes.finish(ctx)
+	}
 	if err != nil && ctx.Err() != nil { // the error is only a consequence of the cancellation
 		err = reader.ErrInterrupted
 	}
@@ -74,6 +87,7 @@ type importer struct {
 	target          *Queue
 	publisher       *publish.Publisher
 	progress        *progressReporter
+	successes       *successCheck
 	unmatchedCopies map[letter.Name]int32 // the copies in the queue that no line has matched yet
 	result          Imported
 
@@ -103,6 +117,7 @@ func (i *importer) importLines(ctx context.Context, lines *archive.Reader) error
 		if err := i.add(ctx, dead); err != nil {
 			return err
 		}
+		i.successes.add(ctx, dead)
 
 		select {
 		case <-progressTicks:

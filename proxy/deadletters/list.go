@@ -27,7 +27,8 @@ type Summary struct {
 	Size     int         `json:"size"`             // of the stored body, in bytes
 	Copies   int         `json:"copies,omitempty"` // 1 or more in a Listing; 0 in a Detail, which does not count them
 
-	Succeeded bool `json:"succeeded,omitempty"` // the same message has succeeded since; set only by List
+	Succeeded     bool `json:"succeeded,omitempty"` // the same message has succeeded since; set only by List
+	WithoutStatus bool `json:"-"`                   // that success has no recorded status, as after MarkDone
 
 	RoutingKey string `json:"routing_key,omitempty"` // the first; "" for the default exchange
 	Type       string `json:"type,omitempty"`
@@ -110,8 +111,8 @@ func (q *Queue) list(ctx context.Context, selector letter.Selector, page *pageCo
 
 	page.valueOf = func(dead republish.DeadLetter) string { return q.valueOf(dead, selector.By) }
 	values := q.newQuestionCollector(selector)
-	scan, err := q.browseWithSuccesses(ctx, selector, onProgress, func(dead republish.DeadLetter, succeeded bool) {
-		page.add(dead, succeeded)
+	scan, err := q.browseWithSuccesses(ctx, selector, onProgress, func(dead republish.DeadLetter, since success) {
+		page.add(dead, since)
 		values.add(dead)
 	})
 
@@ -129,7 +130,7 @@ func (q *Queue) FindID(
 
 	scan, err := q.browse(ctx, letter.Selector{IDPart: id}, noLimit, onProgress, func(dead republish.DeadLetter) error {
 		if dead.ID == id {
-			collector.add(dead, false)
+			collector.add(dead, success{})
 		} else if len(longerIDs) < limit && !slices.Contains(longerIDs, dead.ID) {
 			longerIDs = append(longerIDs, dead.ID)
 		}
@@ -181,7 +182,7 @@ func (c *pageCollector) listing(scan Scan) Listing {
 }
 
 // add counts a dead letter, and makes it a candidate for the page unless it is a copy.
-func (c *pageCollector) add(dead republish.DeadLetter, succeeded bool) {
+func (c *pageCollector) add(dead republish.DeadLetter, since success) {
 	name := c.listedName(dead)
 	c.copies[name]++
 
@@ -191,7 +192,7 @@ func (c *pageCollector) add(dead republish.DeadLetter, succeeded bool) {
 		if letter.HasReason(dead, dedup.ReasonUnknownOutcome) {
 			c.unknownOutcomes++
 		}
-		if succeeded {
+		if since.isRecorded {
 			c.succeeded++
 		} else if letter.HasReason(dead, dedup.ReasonUnknownOutcome) {
 			c.undecided++
@@ -202,7 +203,8 @@ func (c *pageCollector) add(dead republish.DeadLetter, succeeded bool) {
 	}
 
 	summary := summarize(dead)
-	summary.Succeeded = succeeded
+	summary.Succeeded = since.isRecorded
+	summary.WithoutStatus = since.lacksStatus
 	summary.Excerpt = letter.ExcerptOf(dead, c.searchText)
 	if c.valueOf != nil {
 		summary.Value = republish.Shorten(c.valueOf(dead))

@@ -2,7 +2,6 @@ package deadletters
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,10 +23,11 @@ type ListReport struct {
 	// LeftOut names the dead letters that an action leaves out because of their values. Scan.LeftOut counts and explains them.
 	LeftOut []LeftOutMember `json:"left_out,omitempty"`
 
-	// Checksum equals Question.Checksum as long as the dead letters have the values that were asked for.
-	Checksum string `json:"-"`
-	// RestChecksum stands for the list and the values that it lacks. Removing the listed dead letters does not change it.
-	RestChecksum string `json:"-"`
+	Verdict Verdict  `json:"-"`
+	Found   []string `json:"-"` // the values of dead letters that the list has, exactly or nearly
+	Rest    int      `json:"-"` // how many other values the dead letters have that a query can ask for
+
+	damaged []string // see DamagedListError
 }
 
 // LeftOutMember is a dead letter that an action leaves out.
@@ -35,9 +35,6 @@ type LeftOutMember struct {
 	Member
 	Doubt letter.Doubt `json:"why"`
 }
-
-// MatchesNone reports whether the list has no value of any dead letter. A query that has failed looks like that too.
-func (r *ListReport) MatchesNone() bool { return r.Unmatched == r.Values }
 
 // SeveralEventsError refuses to settle dead letters of different types or routing keys by one list.
 type SeveralEventsError struct {
@@ -87,10 +84,12 @@ func (c eventCounter) check(by letter.Place) error {
 type listSieve struct {
 	list   *letter.Values
 	except bool
+	round  *letter.Round
 
 	seen    Selection
 	matched map[string]bool
-	values  map[string]bool // of the dead letters, if they letter.CanBeListed
+	values  map[string]bool // of the dead letters, if they letter.CanBeListed and are not omitted
+	known   []string        // with a round: the values of any dead letter of the queue that the list has, exactly or nearly
 	events  eventCounter    // of the dead letters for which the list is an answer
 	leftOut []LeftOutMember
 }
@@ -99,11 +98,21 @@ func newListSieve(selector letter.Selector) *listSieve {
 	return &listSieve{
 		list:    selector.List,
 		except:  selector.Except,
+		round:   selector.Round,
 		matched: map[string]bool{},
 		values:  map[string]bool{},
 		events:  eventCounter{},
 	}
 }
+
+// see notes the value of a dead letter, whether or not it meets the other conditions.
+func (s *listSieve) see(value string) {
+	if s.list.HasSimilar(value) {
+		s.known = append(s.known, value)
+	}
+}
+
+func (s *listSieve) omits(value string) bool { return s.round != nil && s.round.Omits(value) }
 
 // selects reports whether the list selects a dead letter with this value.
 func (s *listSieve) selects(dead republish.DeadLetter, value string) bool {
@@ -115,6 +124,8 @@ func (s *listSieve) selects(dead republish.DeadLetter, value string) bool {
 	doubt := letter.NoDoubt
 	if s.except {
 		doubt = s.doubtOfRest(value)
+	} else if s.round != nil && !isListed && s.list.HasSimilar(value) { // no later round asks for it
+		doubt = letter.DoubtSimilarValue
 	}
 	isSelected := isListed != s.except && doubt == letter.NoDoubt
 
@@ -123,7 +134,7 @@ func (s *listSieve) selects(dead republish.DeadLetter, value string) bool {
 		return isSelected
 	}
 
-	if letter.CanBeListed(value) {
+	if letter.CanBeListed(value) && !s.omits(value) {
 		s.values[value] = true
 	}
 
@@ -140,7 +151,7 @@ func (s *listSieve) selects(dead republish.DeadLetter, value string) bool {
 // doubtOfRest returns why the list does not show that the work of a value is missing, or NoDoubt.
 func (s *listSieve) doubtOfRest(value string) letter.Doubt {
 	switch {
-	case s.list.Has(value):
+	case s.list.Has(value), s.omits(value):
 		return letter.DoubtListed
 	case !letter.CanBeListed(value):
 		return letter.DoubtNoValue
@@ -155,21 +166,24 @@ func (s *listSieve) report() *ListReport {
 	all := s.list.All()
 	report := &ListReport{Values: len(all), Unmatched: len(all) - len(s.matched)}
 
-	values := slices.Sorted(maps.Keys(s.values))
-	report.Checksum = checksum(values)
-	rest := slices.DeleteFunc(values, func(value string) bool { return s.doubtOfRest(value) != letter.NoDoubt })
-	report.RestChecksum = checksum(rest, all)
-
 	for _, value := range all {
 		if !s.matched[value] && len(report.Examples) < maxUnmatchedExamples {
 			report.Examples = append(report.Examples, republish.Shorten(value))
 		}
 	}
-	return report
-}
 
-// checksum returns 8 hexadecimal digits that stand for these lists.
-func checksum(lists ...[]string) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%q", lists))
-	return fmt.Sprintf("%x", sum[:4])
+	asked := slices.Sorted(maps.Keys(s.values))
+	report.Found = slices.DeleteFunc(slices.Clone(asked), func(value string) bool { return !s.list.HasSimilar(value) })
+	report.Rest = len(asked) - len(report.Found)
+	if s.round == nil {
+		return report
+	}
+
+	foreign := s.list.Foreign(s.known)
+	report.Verdict = judge(*s.round, s.list, asked, report.Found, foreign)
+	if len(foreign) == 0 {
+		foreign = s.list.Outline
+	}
+	report.damaged = foreign[:min(len(foreign), maxUnmatchedExamples)]
+	return report
 }

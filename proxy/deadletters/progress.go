@@ -37,11 +37,13 @@ func (r *progressReporter) setCounts(read, total, changed int) {
 }
 
 // setAlarm reports why the broker blocks publishers or, for nil, that the block has ended.
-func (r *progressReporter) setAlarm(err error) {
+func (r *progressReporter) setAlarm(err error) { r.setWaiting(output.ErrText(err)) }
+
+func (r *progressReporter) setWaiting(why string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	r.current.Waiting = output.ErrText(err)
+	r.current.Waiting = why
 	r.reportLocked()
 }
 

@@ -1,6 +1,7 @@
 package deadletters
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -21,9 +22,10 @@ type Question struct {
 
 	AskAgainAt time.Time `json:"-"` // from when a Question covers the younger ones too
 
-	// Checksum stands for the values of the unknown outcomes, or of all Members if the selector has reasons. An import can add
-	// dead letters from before Until, which only a comparison with ListReport.Checksum shows.
-	Checksum string `json:"-"`
+	// Round stands for the values of the unknown outcomes, or of all Members if the selector has reasons. An import can add
+	// dead letters from before Until, which only its checksum shows.
+	Round   letter.Round `json:"-"`
+	Omitted int          `json:"-"` // dead letters whose values Selector.Round omits; the other fields leave them out
 
 	Values       []string `json:"-"`             // at Selector.By, without repeats; each letter.CanBeListed
 	Members      []Member `json:"-"`             // the dead letters, also those without a value
@@ -55,7 +57,7 @@ type questionCollector struct {
 	covered  Selection
 	younger  Selection
 	values   map[string]bool
-	toSettle map[string]bool // the values for Question.Checksum
+	toSettle map[string]bool // the values for Question.Round
 	events   eventCounter
 }
 
@@ -65,11 +67,13 @@ func (q *Queue) newQuestionCollector(selector letter.Selector) *questionCollecto
 		until = selector.Until
 	}
 
+	round := *cmp.Or(selector.Round, &letter.Round{})
+
 	return &questionCollector{
 		queue:      q,
 		by:         selector.By,
 		hasReasons: len(selector.Reasons) > 0,
-		result:     Question{Until: until.UTC(), AskAgainAt: time.Now().Truncate(time.Second)},
+		result:     Question{Until: until.UTC(), AskAgainAt: time.Now().Truncate(time.Second), Round: round},
 		toSettle:   map[string]bool{},
 		values:     map[string]bool{},
 		events:     eventCounter{},
@@ -92,6 +96,11 @@ func (c *questionCollector) add(dead republish.DeadLetter) {
 	}
 
 	value := c.queue.valueOf(dead, c.by)
+	if c.result.Round.Omits(value) {
+		c.result.Omitted++
+		return
+	}
+
 	c.result.Members = append(c.result.Members, memberOf(dead, value))
 	isUnknown := letter.HasReason(dead, dedup.ReasonUnknownOutcome)
 	if isUnknown {
@@ -130,7 +139,7 @@ func (c *questionCollector) question() *Question {
 		}
 	}
 
-	c.result.Checksum = checksum(slices.Sorted(maps.Keys(c.toSettle)))
+	c.result.Round.Checksum = letter.Checksum(slices.Collect(maps.Keys(c.toSettle))...)
 	c.result.Refusal = c.events.check(c.by)
 	return &c.result
 }

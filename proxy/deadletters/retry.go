@@ -76,12 +76,26 @@ func (q *Queue) ForRetry(ctx context.Context, selector letter.Selector) (letter.
 
 // Retry puts the dead letters with these names back into their queue. rate is as in Redrive.
 func (q *Queue) Retry(ctx context.Context, names letter.Names, rate float64, onProgress ProgressFunc) (Result, error) {
+	result, err := q.retryNames(ctx, names, rate, onProgress)
+	result.Notes = append(result.Notes, result.Cautions.Notes(q.settings.Name, q.cfg.EnvFile)...)
+	return result, err
+}
+
+// RetryMissing is Retry after VerdictNone. It does not note that the service may have done the work.
+func (q *Queue) RetryMissing(ctx context.Context, names letter.Names, rate float64, onProgress ProgressFunc) (Result, error) {
+	result, err := q.retryNames(ctx, names, rate, onProgress)
+	result.Cautions.UnknownOutcome = 0
+	result.Cautions.RecordsExpired = 0
+	result.Notes = append(result.Notes, result.Cautions.Notes(q.settings.Name, q.cfg.EnvFile)...)
+	return result, err
+}
+
+func (q *Queue) retryNames(ctx context.Context, names letter.Names, rate float64, onProgress ProgressFunc) (Result, error) {
 	if err := reader.CheckRate(rate, q.syntax); err != nil || len(names) == 0 {
 		return Result{}, err
 	}
 
 	result, err := q.Redrive(ctx, Redrive{Selector: letter.Selector{Names: names}, Rate: rate}, onProgress)
-	result.Notes = append(result.Notes, result.Cautions.Notes(q.settings.Name, q.cfg.EnvFile)...)
 	return q.requireAll(names, result, err)
 }
 

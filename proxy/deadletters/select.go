@@ -22,6 +22,7 @@ var ErrBreaksOrder error = output.RefusedError{Text: "nothing was retried: the q
 // For a retry, it leaves out an unknown outcome that shares its ID with another selected dead letter, unless it is selected
 // by name. With a list, it leaves out an unknown outcome that shares its value with a different event, even with an
 // unknown outcome that is not selected. It can return ErrBreaksOrder, and with Selector.Except a SeveralEventsError.
+// With Selector.Round, it refuses what the Verdict on the list does not allow.
 func (q *Queue) Select(ctx context.Context, selector letter.Selector, onProgress ProgressFunc) (Selection, Scan, error) {
 	return q.newSelecting(selector).run(ctx, onProgress)
 }
@@ -110,6 +111,11 @@ func (s *selecting) run(ctx context.Context, onProgress ProgressFunc) (Selection
 
 	s.report(&scan)
 
+	if err == nil && list != nil {
+		if err := scan.List.refusal(s.selector.Except); err != nil {
+			return Selection{}, Scan{Held: scan.Held}, err // what it would have left out does not matter yet
+		}
+	}
 	if err == nil && s.guard.Ordered && len(scan.LeftOut) > 0 {
 		return Selection{}, scan, ErrBreaksOrder
 	}

@@ -100,6 +100,9 @@ func addName(names *letter.Names, name letter.Name) {
 	(*names)[name] = true
 }
 
+// IsMixed reports whether some of the dead letters have an unknown outcome, but not all.
+func (s *Selection) IsMixed() bool { return 0 < s.unknownOutcomes && s.unknownOutcomes < s.Count }
+
 // RetryWarning says that a retry can repeat work. It is "" if no dead letter has an unknown outcome, is too old, or is a
 // copy that observe mode has sent.
 func (s *Selection) RetryWarning() string {

@@ -40,6 +40,9 @@ func (q *Queue) newSieve(selector letter.Selector) *sieve {
 // see notes a dead letter, whether or not it is selected.
 func (s *sieve) see(dead republish.DeadLetter) {
 	s.twins.Remember(dead)
+	if s.list != nil && s.selector.Round != nil {
+		s.list.see(s.queue.valueOf(dead, s.selector.By))
+	}
 	if s.onRead != nil {
 		s.onRead(dead)
 	}

@@ -17,10 +17,13 @@ import (
 // successTimeout is short, because a list must also work without the store.
 const successTimeout = 2 * time.Second
 
+// success says whether the message of a dead letter has succeeded since.
+type success struct{ isRecorded, lacksStatus bool }
+
 // browseWithSuccesses is like browse, but also tells visit whether the message of a dead letter has succeeded since, as
 // a resend does. After a failure of the store it asks no more, and sets Scan.RecordProblem.
 func (q *Queue) browseWithSuccesses(
-	ctx context.Context, selector letter.Selector, onProgress ProgressFunc, visit func(dead republish.DeadLetter, succeeded bool),
+	ctx context.Context, selector letter.Selector, onProgress ProgressFunc, visit func(dead republish.DeadLetter, since success),
 ) (Scan, error) {
 	records := q.openRecords()
 	defer records.close()
@@ -30,7 +33,7 @@ func (q *Queue) browseWithSuccesses(
 	storeErr := records.err
 
 	visitBatch := func() {
-		succeeded := make([]bool, len(batch))
+		succeeded := make([]success, len(batch))
 		if storeErr == nil && len(batch) > 0 {
 			succeeded, storeErr = records.haveSucceeded(ctx, batch)
 		}
@@ -58,7 +61,7 @@ func (q *Queue) browseWithSuccesses(
 }
 
 // haveSucceeded reports for each dead letter whether the record of its ID shows a success of the same message.
-func (r recordStore) haveSucceeded(ctx context.Context, batch []republish.DeadLetter) ([]bool, error) {
+func (r recordStore) haveSucceeded(ctx context.Context, batch []republish.DeadLetter) ([]success, error) {
 	ids := make([]id.ID, len(batch))
 	keys := make([]string, len(batch))
 	for i, dead := range batch {
@@ -70,10 +73,12 @@ func (r recordStore) haveSucceeded(ctx context.Context, batch []republish.DeadLe
 	defer cancel()
 	sightings, errs := r.store.LookAll(ctx, keys)
 
-	succeeded := make([]bool, len(batch))
+	succeeded := make([]success, len(batch))
 	for i, dead := range batch {
 		stored := recordLookup{Sighting: sightings[i], id: ids[i]}
-		succeeded[i] = stored.hasState(dedup.StateDone) && stored.belongsTo(letter.Original(dead))
+		if stored.hasState(dedup.StateDone) && stored.belongsTo(letter.Original(dead)) {
+			succeeded[i] = success{isRecorded: true, lacksStatus: isMarkedAsDone(stored.Record)}
+		}
 	}
 	return succeeded, cmp.Or(errs...)
 }

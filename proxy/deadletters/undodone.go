@@ -71,7 +71,8 @@ func (r Result) UndoOptions() []string {
 }
 
 // UndoDone undoes MarkDone, given its backup and Result.Recorded. It first replaces each success that the call has recorded
-// by the record of an unknown outcome, and then imports the backup. Any other success stays. It can be repeated.
+// by the record of an unknown outcome, and then imports the backup. Any other success stays, and one without a status
+// causes a StillDoneError. It can be repeated.
 func (q *Queue) UndoDone(ctx context.Context, backup io.ReadSeeker, recorded Period, onProgress ProgressFunc) (Imported, error) {
 	records := q.openRecords()
 	defer records.close()
@@ -81,7 +82,7 @@ func (q *Queue) UndoDone(ctx context.Context, backup io.ReadSeeker, recorded Per
 
 	var forgotten int
 	for step := range slices.Chunk(q.readDeadRecords(backup), recordsPerUndoStep) {
-		count, err := records.undoSuccesses(ctx, step, recorded)
+		count, err := records.undoSuccesses(ctx, step, recorded, onProgress)
 		forgotten += count
 		if err != nil {
 			return Imported{Forgotten: forgotten}, fmt.Errorf("nothing was imported, and the undo can be run again: %w", err)
@@ -92,9 +93,30 @@ func (q *Queue) UndoDone(ctx context.Context, backup io.ReadSeeker, recorded Per
 		return Imported{Forgotten: forgotten}, fmt.Errorf("read the backup again: %w", err)
 	}
 
-	result, err := q.Import(ctx, backup, onProgress)
+	result, err := q.importAndCheck(ctx, backup, &successCheck{records: records, anyReason: true}, onProgress)
 	result.Forgotten = forgotten
 	return result, err
+}
+
+const waitForReplicas = "a replica that was killed or cut off from Redis may still remember these successes, and would write them back. " +
+	"That ends within five minutes"
+
+// explainWaitForReplicas says why the store takes longer to forget than running replicas need, unless stop is called first.
+func explainWaitForReplicas(onProgress ProgressFunc) (stop func()) {
+	const usualWait = 15 * time.Second
+
+	progress := &progressReporter{onProgress: onProgress}
+	explained := make(chan struct{})
+	timer := time.AfterFunc(usualWait, func() {
+		defer close(explained)
+		progress.setWaiting(waitForReplicas)
+	})
+
+	return func() {
+		if !timer.Stop() {
+			<-explained
+		}
+	}
 }
 
 // deadRecord is what the store held for a dead letter before MarkDone.
@@ -142,7 +164,9 @@ func (q *Queue) readDeadRecords(backup io.Reader) (all []deadRecord) {
 }
 
 // undoSuccesses deletes the successes that MarkDone has recorded within a period, and writes the earlier records again.
-func (r recordStore) undoSuccesses(ctx context.Context, earlier []deadRecord, recorded Period) (forgotten int, err error) {
+func (r recordStore) undoSuccesses(
+	ctx context.Context, earlier []deadRecord, recorded Period, onProgress ProgressFunc,
+) (forgotten int, err error) {
 	keys := make([]string, len(earlier))
 	for i, record := range earlier {
 		keys[i] = record.key
@@ -170,7 +194,9 @@ func (r recordStore) undoSuccesses(ctx context.Context, earlier []deadRecord, re
 		}
 	}
 
+	stopExplaining := explainWaitForReplicas(onProgress)
 	forgotten, err = r.store.ForgetAll(ctx, successes)
+	stopExplaining()
 	if err != nil {
 		return forgotten, err
 	}

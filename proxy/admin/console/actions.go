@@ -29,7 +29,6 @@ type actionResult struct {
 
 	outcomes []link // set if messages were sent, or may have been
 	missing  []link // to the outcomes of dead letters that were not in the queue
-	undo     string // a command
 }
 
 // hasSent reports whether messages were sent, or may have been. r may be nil.
@@ -140,7 +139,7 @@ func (r *actionResult) banner() g.Node {
 	for _, outcome := range r.outcomes {
 		paragraphs = append(paragraphs, h.P(h.A(h.Href(outcome.address), g.Text(outcome.text))))
 	}
-	paragraphs = append(paragraphs, missingList(r.missing), undoStep(r.undo))
+	paragraphs = append(paragraphs, missingList(r.missing))
 	if problem != "" { // last, because the notes say what to do
 		paragraphs = append(paragraphs, h.P(h.Class("lines"), g.Text(output.Sentence(problem))))
 	}

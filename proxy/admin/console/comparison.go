@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"rabbitonce/proxy/deadletters"
 	"rabbitonce/proxy/deadletters/letter"
@@ -15,59 +16,49 @@ import (
 // keptComparisons bounds the memory for values and pasted lists.
 const keptComparisons = 4
 
-// comparison settles many unknown outcomes by one query of the application's database. The operator chooses a field
-// (fields.go), copies its values and pastes the query's result (paste.go), and confirms two groups (review.go).
+// comparison is one round of the steps that settle many unknown outcomes: see deadletters.Verdict. The operator chooses a field
+// (fields.go), copies its values and pastes the query's result (paste.go), and confirms what that allows (review.go).
 //
 // The values are read once. If a reload could add some, the result of an earlier query would lack them, and they would be
 // retried.
 type comparison struct {
 	id        string
 	list      selection // from which it was begun
-	selection selection // with the field, and the time until which it covers dead letters
+	selection selection // with the field, the time until which it covers dead letters, and the round
+	isFirst   bool
 
-	values []string        // that the operator copies
-	asked  map[string]bool // the same
-	event  string          // whose work the query must prove; may be ""
+	values []string // that the operator copies
+	event  string   // whose work the query must prove; may be ""
 	scan   deadletters.Scan
 
-	younger, withoutValue int // dead letters that the values do not cover
+	younger, withoutValue, omitted int // dead letters that the values do not cover
+	askAgainAt                     time.Time
 
 	answer atomic.Pointer[letter.Values] // the latest pasted list; nil before the first
+	found  atomic.Pointer[[]string]      // the values that the next round omits; nil before the first review
 }
 
-func newComparison(list selection, by letter.Place, question *deadletters.Question, scan deadletters.Scan) *comparison {
+func newComparison(list selection, selector letter.Selector, question *deadletters.Question, scan deadletters.Scan) *comparison {
 	c := &comparison{
 		id:           rand.Text(),
 		list:         list,
 		selection:    list,
-		asked:        map[string]bool{},
+		isFirst:      selector.Round == nil,
+		values:       question.Values,
 		scan:         scan,
 		younger:      question.Younger,
 		withoutValue: question.WithoutValue,
+		omitted:      question.Omitted,
+		askAgainAt:   question.AskAgainAt,
 	}
-	c.selection.selector.By = by
-	c.selection.selector.Until = question.Until
 
-	for _, value := range question.Values {
-		if escapeInvisible(value) == value { // otherwise the page would show, and the query ask for, another text
-			c.values = append(c.values, value)
-			c.asked[value] = true
-		}
-	}
+	c.selection.selector = selector
+	c.selection.selector.Until = question.Until
+	c.selection.selector.Round = new(question.Round)
 	return c
 }
 
 func (c *comparison) url(path string) string { return withQuery(path, "comparison", c.id) }
-
-// unasked returns the pasted values that are not among the copied ones.
-func (c *comparison) unasked(answer *letter.Values) []string {
-	return slices.DeleteFunc(slices.Clone(answer.All()), func(value string) bool { return c.asked[value] })
-}
-
-// countMatches returns how many of the copied values were pasted.
-func (c *comparison) countMatches(answer *letter.Values) int {
-	return len(answer.All()) - len(c.unasked(answer))
-}
 
 // readEvent notes the routing key and type that the dead letters with a value share. Under the ID, they may differ.
 func (c *comparison) readEvent(ctx context.Context, members []deadletters.Member, onProgress deadletters.ProgressFunc) error {
@@ -75,7 +66,7 @@ func (c *comparison) readEvent(ctx context.Context, members []deadletters.Member
 		return nil
 	}
 
-	first := slices.IndexFunc(members, func(member deadletters.Member) bool { return c.asked[member.Value] })
+	first := slices.IndexFunc(members, func(member deadletters.Member) bool { return member.Value == c.values[0] })
 	sample, err := c.list.queue.deadLetters.Sample(ctx, letter.Selector{Names: letter.Names{members[first].Name: true}}, onProgress)
 	if len(sample.Examples) > 0 {
 		c.event = sample.Examples[0].Event().String()

@@ -152,23 +152,40 @@ func (p *confirmPage) readSelection(
 	ctx context.Context, selector letter.Selector, onProgress deadletters.ProgressFunc,
 ) (deadletters.Selection, deadletters.Scan, error) {
 	if p.action == retryAction {
-		guarded, err := p.queue.deadLetters.ForRetry(ctx, selector)
-		if err != nil {
-			return deadletters.Selection{}, deadletters.Scan{}, err
-		}
-		selector = guarded
+		return p.readRetry(ctx, selector, onProgress)
 	}
 	if p.action == discardAction {
 		return p.queue.deadLetters.SelectDiscard(ctx, selector, onProgress)
-	}
-	if p.action != doneAction {
-		return p.queue.deadLetters.Select(ctx, selector, onProgress)
 	}
 
 	preview, scan, err := p.queue.deadLetters.PreviewDone(ctx, selector, onProgress)
 	p.refused = preview.Refused.Count
 	p.cautions = refusalsOf(preview)
 	return preview.Accepted, scan, err
+}
+
+// readRetry selects for a retry. Of ticked dead letters, it leaves out the unknown outcomes, unless only those are ticked. With
+// ORDERING, it leaves none out, because only one retry of all keeps their order.
+func (p *confirmPage) readRetry(
+	ctx context.Context, selector letter.Selector, onProgress deadletters.ProgressFunc,
+) (deadletters.Selection, deadletters.Scan, error) {
+	deadLetters := p.queue.deadLetters
+	selector, err := deadLetters.ForRetry(ctx, selector)
+	if err != nil {
+		return deadletters.Selection{}, deadletters.Scan{}, err
+	}
+
+	guard := selector.Guard
+	selected, scan, err := deadLetters.Select(ctx, selector, onProgress)
+	mustSort := selector.Names != nil && guard.UnknownOutcomes && !guard.Ordered && selected.IsMixed()
+	if err != nil || !mustSort {
+		return selected, scan, err
+	}
+
+	selector.Reasons = p.withUnknownOutcome().otherReasons()
+	others, scan, err := deadLetters.Select(ctx, selector, onProgress)
+	scan.LeftOut = guard.Explain(map[letter.Doubt]int{letter.DoubtUnknownOutcome: selected.Count - others.Count}, nil)
+	return others, scan, err
 }
 
 // refusalsOf says which dead letters cannot be marked as done, and why.

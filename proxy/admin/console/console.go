@@ -64,6 +64,7 @@ type queue struct {
 	log           *slog.Logger
 	saveOriginals bool
 	unconfirmed   unconfirmedSends
+	undos         undoStore
 }
 
 // New returns a console that has not connected to anything.

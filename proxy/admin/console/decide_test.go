@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	amqp "github.com/rabbitmq/amqp091-go"
+
 	"rabbitonce/proxy/status/failure"
 	"rabbitonce/proxy/test/kit/must"
 	"rabbitonce/proxy/test/kit/world"
@@ -148,5 +150,25 @@ func TestAnUnknownOutcomeThatHasSucceededSinceNeedsNoDecision(t *testing.T) {
 		list := v.open(ordersPage).wants(200, "1 succeeded since", "The outcome of 1 message is unknown")
 		must.Omit(t, v.open(list.link("Decide about each")).wants(200, failure.LookInTheService).text, "Discard all")
 		must.Contain(t, w.Command("dead-letters", world.Queue).Stdout, "1 dead letter(s) have an unknown outcome")
+	})
+}
+
+func TestSendingAMessageWithoutAnIDLeadsToDiscardingItsTwin(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		w.Start("first")
+		for range 2 {
+			w.PublishTo(world.Queue, amqp.Publishing{Body: orderBody("K-1")})
+			time.Sleep(time.Minute)
+		}
+		v := visit(t, w)
+
+		page := v.open(v.open(ordersPage).find(`href="(letter\?[^"]+)"`))
+		sent := v.settle(v.post(page.find(`action="(edit[^"]+)"`), "confirmed", "1"))
+		asked := v.open(sent.link("If they are the same message, discard the other 1 dead letter now"))
+		v.settle(v.post("/act", "plan", asked.field("plan"), "unsaved", "1")).wants(200, "Discarded 1")
+
+		time.Sleep(time.Minute)
+		w.Want("requests", len(w.Requests()), 1)
+		w.WantDeadLetters()
 	})
 }

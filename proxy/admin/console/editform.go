@@ -173,6 +173,9 @@ func (c *Console) startEdit(w http.ResponseWriter, r *http.Request) error {
 			nextURL:  q.listURL(),
 			outcomes: []link{q.outcomeLink(edited.ID)},
 		}
+		if len(edited.SameBody) > 0 {
+			result.outcomes = append(result.outcomes, q.discardTwinsLink(edited.SameBody))
+		}
 		if edited.Changed > 0 {
 			return result
 		}
@@ -189,4 +192,17 @@ func (c *Console) startEdit(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	return c.startAction(w, r, "Sending the corrected message", edit)
+}
+
+// discardTwinsLink offers to discard the dead letters that have the body of a message without an ID that was just sent.
+func (q *queue) discardTwinsLink(twins []letter.Name) link {
+	var names []string
+	for _, name := range twins[:min(len(twins), maxListed)] {
+		names = append(names, name.String())
+	}
+
+	return link{
+		address: selection{queue: q}.url("confirm", "do", discardAction.name, "name", strings.Join(names, ",")),
+		text:    withCount("If they are the same message, discard the other %s now", len(names)),
+	}
 }

@@ -91,8 +91,28 @@ func (c *Console) readValues(w http.ResponseWriter, r *http.Request) error {
 		return output.Usagef("%v. Go back, and correct the field", err)
 	}
 
+	selector := list.selector
+	selector.By = by
+	return c.showComparison(w, r, list, selector)
+}
+
+// readRest begins the round that follows a result with rows, and leads to its values.
+func (c *Console) readRest(w http.ResponseWriter, r *http.Request) error {
+	earlier, err := c.comparisons.byID(r.Form.Get("comparison"))
+	if err != nil {
+		return err
+	}
+
+	selector := earlier.selection.selector
+	if found := earlier.found.Load(); found != nil {
+		selector.Round = new(selector.Round.Omitting(*found))
+	}
+	return c.showComparison(w, r, earlier.list, selector)
+}
+
+func (c *Console) showComparison(w http.ResponseWriter, r *http.Request, list selection, selector letter.Selector) error {
 	read := func(ctx context.Context, onProgress deadletters.ProgressFunc) (view, error) {
-		content, err := c.beginComparison(ctx, list, by, onProgress)
+		content, err := c.beginComparison(ctx, list, selector, onProgress)
 		return func(*actionResult) screen { return content }, err
 	}
 	return c.readAndShow(w, r, "Reading "+list.queue.deadLetters.DeadLetterQueue(), read)
@@ -100,20 +120,17 @@ func (c *Console) readValues(w http.ResponseWriter, r *http.Request) error {
 
 // beginComparison returns a screen that leads to the values, or that says why there are none.
 func (c *Console) beginComparison(
-	ctx context.Context, list selection, by letter.Place, onProgress deadletters.ProgressFunc,
+	ctx context.Context, list selection, selector letter.Selector, onProgress deadletters.ProgressFunc,
 ) (screen, error) {
-	selector := list.selector
-	selector.By = by
-
 	question, scan, err := list.queue.deadLetters.Ask(ctx, selector, onProgress)
 	if err != nil {
 		return screen{}, err
 	}
 	if several, isRefused := errors.AsType[deadletters.SeveralEventsError](question.Refusal); isRefused {
-		return list.eventsScreen(several, by), nil
+		return list.eventsScreen(several, selector.By), nil
 	}
 
-	begun := newComparison(list, by, question, scan)
+	begun := newComparison(list, selector, question, scan)
 	if len(begun.values) == 0 {
 		return begun.noValuesScreen(), nil
 	}
@@ -150,22 +167,36 @@ func (s selection) eventsScreen(several deadletters.SeveralEventsError, by lette
 }
 
 func (c *comparison) noValuesScreen() screen {
-	return c.list.comparisonScreen(markInfo, "There is no value to ask for", "The field is "+c.selection.selector.By.String()+".",
+	by := c.selection.selector.By.String()
+	title := "There is no value to ask for"
+	next := button(c.list.url("fields"), "Choose another field")
+
+	if c.younger > 0 {
+		next = button(c.list.url("values", "by", by), "Compare again")
+	}
+	if !c.isFirst {
+		title = "No value is left to ask for"
+	} else if c.younger > 0 {
+		title = "Wait until " + formatTime(c.askAgainAt) + " UTC"
+	}
+
+	return c.list.comparisonScreen(markInfo, title, "The field is "+by+".",
 		c.uncoveredNotes(),
-		buttonRow(button(c.list.url("fields"), "Choose another field"), button(c.list.url("queue"), "Back to the list")),
+		buttonRow(g.If(c.isFirst || c.younger > 0, next), button(c.list.url("queue"), "Back to the list")),
 	)
 }
 
 // uncoveredNotes says which dead letters the values do not stand for.
 func (c *comparison) uncoveredNotes() g.Node {
 	younger := "Not included: " + output.Plural(c.younger, "dead letter") + " from " + formatTime(c.selection.selector.Until) +
-		" UTC on, whose work may still be running. Compare again once FORWARD_TIMEOUT (" +
-		output.Duration(c.list.queue.Forward.Timeout) + ") has passed"
+		" UTC on, whose work may still be running. Compare again from " + formatTime(c.askAgainAt) + " UTC on"
 	withoutValue := "Not included: " + output.Plural(c.withoutValue, "dead letter") + " without a value that a query can ask for"
+	omitted := "Not included: " + output.Plural(c.omitted, "dead letter") + " that an earlier result has left out. Decide about each"
 
 	return g.Group{
 		scanNotes(c.scan),
 		g.If(c.younger > 0, warningBox(younger)),
 		g.If(c.withoutValue > 0, warningBox(withoutValue)),
+		g.If(c.omitted > 0, warningBox(omitted)),
 	}
 }

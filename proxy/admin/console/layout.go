@@ -42,6 +42,7 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, content screen)
 		h.Main(
 			c.lastActionResult(r).banner(),
 			content.body,
+			content.searchIn.queue.undoSection(),
 			content.footer(),
 		),
 	)

@@ -17,19 +17,13 @@ import (
 const maxPastedBytes = 1 << 20
 
 const queryAdvice = "The query must prove the work of this event: an order's row shows that it was created, " +
-	"but not that it was paid. Include drafts and closed or deleted items. " +
+	"but not that it was paid. " + failure.CountWhatASuccessLeaves + " " +
 	"Run it only when neither the service nor its database can still be working on the requests, which can outlast a timeout or a crash."
-
-const noMatchRefusal = "the pasted list has none of the values, so all would be retried. A query that has failed, or that shows " +
-	"another column, looks the same. " +
-	"Tick the box below only if none of their work was done, not even outside the database"
 
 // pasteForm is what the operator has submitted as the result of the query.
 type pasteForm struct {
 	text, column string
-	foundNone    bool // the operator has confirmed that
-
-	problem string // why it was refused
+	problem      string // why it was refused
 }
 
 // showPaste shows the values of a comparison, and asks for the result of the query.
@@ -51,9 +45,8 @@ func (c *Console) takePaste(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	form := pasteForm{
-		text:      crlfToLF(r.PostForm.Get("list")),
-		column:    strings.TrimSpace(r.PostForm.Get("column")),
-		foundNone: r.PostForm.Has("none"),
+		text:   crlfToLF(r.PostForm.Get("list")),
+		column: strings.TrimSpace(r.PostForm.Get("column")),
 	}
 	if len(form.text) > maxPastedBytes {
 		return output.Usagef("the pasted list is larger than %d MiB: go back, and ask only for the values of the dead letters",
@@ -61,17 +54,13 @@ func (c *Console) takePaste(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	answer, err := letter.ReadValues(strings.NewReader(form.text), form.column, begun.selection.selector.By)
-	switch {
-	case err != nil:
-		form.problem = strings.ReplaceAll(err.Error(), "--column", "the field “Column”")
-	case begun.countMatches(answer) == 0 && !form.foundNone:
-		form.problem = noMatchRefusal
-	default:
+	if err == nil {
 		begun.answer.Store(answer)
 		redirect(w, begun.url("review"))
 		return nil
 	}
 
+	form.problem = strings.ReplaceAll(err.Error(), "--column", "the field “Column”")
 	content := begun.pasteScreen(form)
 	content.statusCode = http.StatusBadRequest
 	c.render(w, r, content)
@@ -82,13 +71,22 @@ func (c *comparison) pasteScreen(form pasteForm) screen {
 	title := "Ask your database about " + output.Plural(len(c.values), "value")
 	subtitle := "Step 2 of 3. They are from " + c.selection.selector.By.String() + " of the dead letters" + c.selection.describe() + "."
 
+	advice := g.Group{
+		h.P(g.If(c.event != "", g.Group{g.Text("The event is "), h.B(g.Text(output.Escape(c.event))), g.Text(". ")}), g.Text(queryAdvice)),
+		h.P(h.Class("aside"), g.Text("For example: "), h.Code(g.Text("SELECT number FROM orders WHERE number IN (…)"))),
+		h.P(g.Text(failure.LookOutsideTheDatabase)),
+	}
+	if !c.isFirst {
+		title = "Ask again for the other " + output.Plural(len(c.values), "value")
+		subtitle = "A result can lack rows, so they are retried only when the same query finds none."
+		advice = nil
+	}
+
 	return c.list.comparisonScreen(markQuestion, title, subtitle,
 		c.uncoveredNotes(),
 		h.Section(h.Class("card"),
 			h.H2(g.Text("Copy the values into a query")),
-			h.P(g.If(c.event != "", g.Group{g.Text("The event is "), h.B(g.Text(output.Escape(c.event))), g.Text(". ")}), g.Text(queryAdvice)),
-			h.P(h.Class("aside"), g.Text("For example: "), h.Code(g.Text("SELECT number FROM orders WHERE number IN (…)"))),
-			h.P(g.Text(failure.LookOutsideTheDatabase)),
+			advice,
 			h.Div(h.Class("halves"),
 				copyField("sql", "For IN (…)", letter.SQLList(c.values)),
 				copyField("lines", "One per line", strings.Join(c.values, "\n")),
@@ -110,9 +108,10 @@ func copyField(id, label, text string) g.Node {
 }
 
 func (c *comparison) pasteCard(form pasteForm) g.Node {
-	formats := fmt.Sprintf("One value per line, CSV, or a table as psql or mysql prints it, up to %d MiB. "+
-		"Paste every row: some clients show only the first ones.", maxPastedBytes>>20)
-	foundNone := h.P(h.Label(h.Input(h.Type("checkbox"), h.Name("none"), h.Value("1")), g.Text(" None of their work was done")))
+	formats := fmt.Sprintf("One value per line, CSV, or a table as psql or mysql prints it, up to %d MiB.", maxPastedBytes>>20)
+	if !c.isFirst {
+		formats = "If it has none, leave this empty."
+	}
 
 	return h.Form(h.Class("card paste"), h.Method("post"), h.Action(c.url("paste")),
 		ignoreEnter(),
@@ -121,7 +120,6 @@ func (c *comparison) pasteCard(form pasteForm) g.Node {
 		warningBox(form.problem),
 		h.Textarea(h.ID("list"), h.Name("list"), h.Rows("8"), g.Attr("spellcheck", "false"), g.If(form.problem != "", h.AutoFocus()),
 			g.Text("\n"+form.text)), // HTML drops a first line break
-		g.If(form.problem == noMatchRefusal, foundNone),
 		buttonRow(
 			h.Button(h.Class("primary"), h.Aria("keyshortcuts", "Control+Enter"), g.Text("Review")),
 			h.Label(h.For("column"), g.Text("Column")),

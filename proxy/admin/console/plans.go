@@ -86,11 +86,12 @@ func withCount(title string, count int) string {
 
 // plan is an action that waits for the operator's confirmation. It applies to these names, whatever arrives meanwhile.
 type plan struct {
-	id       string
-	action   bulkAction
-	queue    *queue
-	selected deadletters.Selection
-	nextURL  string // where the operator goes on afterwards
+	id        string
+	action    bulkAction
+	queue     *queue
+	selected  deadletters.Selection
+	nextURL   string // where the operator goes on afterwards
+	isMissing bool   // a query has found none of their work
 
 	mu       sync.Mutex // guards exported
 	exported export     // the last complete download; empty before the first
@@ -123,13 +124,16 @@ func (p *plan) setExported(exported export) {
 // rate is in dead letters per second, and only a retry uses it.
 func (p *plan) execute(ctx context.Context, target export, rate float64, onProgress deadletters.ProgressFunc) *actionResult {
 	var result deadletters.Result
-	var undo string
 	var err error
 	switch p.action {
 	case retryAction:
-		result, err = p.queue.deadLetters.Retry(ctx, target.Names, rate, onProgress)
+		send := p.queue.deadLetters.Retry
+		if p.isMissing {
+			send = p.queue.deadLetters.RetryMissing
+		}
+		result, err = send(ctx, target.Names, rate, onProgress)
 	case doneAction:
-		result, undo, err = p.markDone(ctx, target.Names, target.fileName, onProgress)
+		result, err = p.markDone(ctx, target.Names, target.fileName, onProgress)
 	case discardAction:
 		var noBackup deadletters.Backup // the operator has downloaded an export, or has declined to
 		result, err = p.queue.deadLetters.Discard(ctx, target.Names, noBackup, onProgress)
@@ -153,7 +157,6 @@ func (p *plan) execute(ctx context.Context, target export, rate float64, onProgr
 		nextURL:  p.nextURL,
 		outcomes: outcomes,
 		missing:  p.linksTo(result.Missing),
-		undo:     undo,
 	}
 }
 

@@ -51,7 +51,7 @@ func (c *Console) readAndShow(w http.ResponseWriter, r *http.Request, title stri
 	default:
 		content := t.view(lastAction)
 		if content.movedTo != "" {
-			redirect(w, content.movedTo)
+			redirect(w, withQuery(content.movedTo, "after", r.Form.Get("after")))
 			return nil
 		}
 

@@ -35,5 +35,6 @@ func (q *queue) tags(dead deadletters.Summary) g.Node {
 		reasonTag(dead.Reason, dead.Status),
 		g.If(sent != "" && !dead.Succeeded, h.Span(h.Class("tag warning"), g.Text(sent))),
 		g.If(dead.Succeeded, h.Span(h.Class("tag ok"), g.Text("has succeeded since"))),
+		g.If(dead.WithoutStatus, h.Span(h.Class("tag warning"), g.Text("without a recorded status, as after “Mark as done”"))),
 	}
 }

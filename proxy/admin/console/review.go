@@ -3,8 +3,8 @@ package console
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
-	"slices"
 	"strings"
 
 	g "maragu.dev/gomponents"
@@ -13,30 +13,20 @@ import (
 	"rabbitonce/proxy/deadletters"
 	"rabbitonce/proxy/deadletters/letter"
 	"rabbitonce/proxy/output"
+	"rabbitonce/proxy/status/failure"
 )
-
-const maxUnaskedShown = 5
 
 const orderCaution = "the queue has ORDERING, so these may not overtake the others. Settle those first"
 
-// reviewPage shows the dead letters whose work the application has, and those whose work it lacks, each with a plan. It
-// reads the queue again after each action, and so shows what is left.
+// reviewPage shows what a pasted result allows: to remove the dead letters that it has, or if it has none, to retry all.
 type reviewPage struct {
 	*comparison
 	answer *letter.Values
 
-	found, missing reviewGroup
-	leftOut        []letter.LeftOut
-	leftOutMembers []deadletters.LeftOutMember
-	unaskedMembers []deadletters.Member // their values were not among the copied ones
-	scan           deadletters.Scan
-}
-
-type reviewGroup struct {
 	plan     *plan
-	refusals []string // why other dead letters with such values stay
 	cautions []string // may include empty texts
-	blocked  bool     // it cannot be confirmed yet
+	blocked  bool     // the plan cannot be confirmed yet
+	scan     deadletters.Scan
 }
 
 // showReview compares the dead letters with the pasted list.
@@ -53,52 +43,61 @@ func (c *Console) showReview(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	read := func(ctx context.Context, onProgress deadletters.ProgressFunc) (view, error) {
-		if err := page.readFound(ctx, onProgress); err != nil {
-			return nil, err
-		}
-		if err := page.readMissing(ctx, onProgress); err != nil {
-			return nil, err
+		err := page.read(ctx, onProgress)
+		if errors.As(err, new(deadletters.DamagedListError)) {
+			return func(*actionResult) screen { return page.damagedScreen(err) }, nil
 		}
 
-		for _, group := range []reviewGroup{page.found, page.missing} {
-			if group.plan.selected.Count > 0 && !group.blocked {
-				c.plans.add(group.plan)
-			}
+		if err == nil && page.plan.selected.Count > 0 && !page.blocked {
+			c.plans.add(page.plan)
 		}
-		return page.screen, nil
+		return page.screen, err
 	}
 	return c.readAndShow(w, r, "Comparing the dead letters with your list", read)
 }
 
+func (p *reviewPage) read(ctx context.Context, onProgress deadletters.ProgressFunc) error {
+	if err := p.readFound(ctx, onProgress); err != nil {
+		return err
+	}
+	if p.scan.List.Verdict == deadletters.VerdictNone {
+		return p.readMissing(ctx, onProgress)
+	}
+	return nil
+}
+
 // readFound plans to remove the dead letters whose values are in the pasted list.
-func (p *reviewPage) readFound(ctx context.Context, onProgress deadletters.ProgressFunc) error {
+func (p *reviewPage) readFound(ctx context.Context, onProgress deadletters.ProgressFunc) (err error) {
 	q := p.list.queue
 	selector := p.selection.selector
 	selector.List = p.answer
 
 	action := q.actionForFinishedWork()
 	var preview deadletters.DonePreview
-	var scan deadletters.Scan
-	var err error
 	if action == doneAction {
-		preview, scan, err = q.deadLetters.PreviewDone(ctx, selector, onProgress)
+		preview, p.scan, err = q.deadLetters.PreviewDone(ctx, selector, onProgress)
 	} else {
-		preview.Accepted, scan, err = q.deadLetters.SelectDone(ctx, selector, onProgress)
+		preview.Accepted, p.scan, err = q.deadLetters.SelectDone(ctx, selector, onProgress)
 	}
 	if err != nil {
 		return err
 	}
 
-	p.found = reviewGroup{plan: newPlan(action, q, preview.Accepted, p.url("review")), refusals: refusalsOf(preview)}
-	if len(p.values) > 1 && p.countMatches(p.answer) == len(p.values) {
-		p.found.cautions = append(p.found.cautions, "your list has every value: check that it is the query's result, and not what you copied")
-	}
+	list := p.scan.List
+	p.found.Store(&list.Found)
+	p.plan = newPlan(action, q, preview.Accepted, p.url("rest"))
+	p.cautions = refusalsOf(preview)
 
-	p.noteLeftOut(scan)
+	if len(p.values) > 1 && len(list.Found) == len(p.values) {
+		p.cautions = append(p.cautions, "your list has every value: check that it is the query's result, and not what you copied")
+	}
+	if list.Verdict == deadletters.VerdictOutdated {
+		p.cautions = append(p.cautions, "the dead letters have changed since you copied the values, so the query may not cover them")
+	}
 	return nil
 }
 
-// readMissing plans to retry the dead letters whose values were asked for, and are not in the pasted list.
+// readMissing plans to retry the dead letters for which the query has found nothing.
 func (p *reviewPage) readMissing(ctx context.Context, onProgress deadletters.ProgressFunc) error {
 	q := p.list.queue
 	selector := p.selection.selector
@@ -116,140 +115,96 @@ func (p *reviewPage) readMissing(ctx context.Context, onProgress deadletters.Pro
 	if err != nil {
 		return err
 	}
-	rest, err = p.onlyAsked(ctx, rest, onProgress)
-	if err != nil {
-		return err
-	}
 
-	p.missing = reviewGroup{
-		plan:     newPlan(retryAction, q, rest, p.url("review")),
-		cautions: []string{q.unconfirmed.warning(rest.Names), q.deadLetters.ReturnWarning(ctx)},
-		blocked:  isOrdered && scan.CountLeftOut()+len(p.unaskedMembers) > 0,
+	p.scan = scan
+	p.plan = newPlan(retryAction, q, rest, p.list.url("queue"))
+	p.plan.isMissing = true
+	p.cautions = []string{q.unconfirmed.warning(rest.Names), q.deadLetters.ReturnWarning(ctx)}
+	p.blocked = isOrdered && scan.CountLeftOut() > 0
+	if p.blocked {
+		p.cautions = append(p.cautions, orderCaution)
 	}
-	if p.missing.blocked {
-		p.missing.cautions = append(p.missing.cautions, orderCaution)
-	}
-
-	p.noteLeftOut(scan)
 	return nil
 }
 
-// onlyAsked leaves out the dead letters whose values the operator has not copied. Although they are old enough, another
-// reader held them then, or they have reached the queue later.
-func (p *reviewPage) onlyAsked(
-	ctx context.Context, rest deadletters.Selection, onProgress deadletters.ProgressFunc,
-) (deadletters.Selection, error) {
-	asked := letter.Selector{Names: letter.Names{}, By: p.selection.selector.By, List: p.answer, Except: true}
-	for _, member := range rest.Members {
-		if p.asked[member.Value] {
-			asked.Names[member.Name] = true
-		} else {
-			p.unaskedMembers = append(p.unaskedMembers, member)
-		}
-	}
-	if len(p.unaskedMembers) == 0 {
-		return rest, nil
-	}
-
-	rest, _, err := p.list.queue.deadLetters.Select(ctx, asked, onProgress)
-	return rest, err
-}
-
-// noteLeftOut adds the dead letters that one group leaves out, unless they belong to the other.
-func (p *reviewPage) noteLeftOut(scan deadletters.Scan) {
-	p.scan.Held = p.scan.Held || scan.Held
-	p.leftOutMembers = append(p.leftOutMembers, scan.List.LeftOut...)
-
-	for _, leftOut := range scan.LeftOut {
-		isKnown := slices.ContainsFunc(p.leftOut, func(known letter.LeftOut) bool { return known.Doubt == leftOut.Doubt })
-		if !isKnown && leftOut.Doubt != letter.DoubtListed {
-			p.leftOut = append(p.leftOut, leftOut)
-		}
-	}
-}
-
 func (p *reviewPage) screen(*actionResult) screen {
-	found := p.found.plan.selected.Count
-	missing := p.missing.plan.selected.Count
-
-	icon := markQuestion
-	title := "Review " + output.Plural(found+missing, "dead letter")
-	subtitle := "Step 3 of 3. Confirm each group. " + p.describeAnswer()
-	if found+missing == 0 {
-		icon = markInfo
-		title = "Your list settles no more dead letters"
-		subtitle = "Any that have arrived since need a new comparison."
+	count := p.plan.selected.Count
+	title := "Review " + output.Plural(count, "dead letter")
+	if count == 0 {
+		title = "Your list settles no dead letter"
 	}
 
-	return p.list.comparisonScreen(icon, title, subtitle,
+	subtitle := "Step 3 of 3. The next query then asks for the rest."
+	card := p.card("Your application has their work", h.P(g.Text("Their values are in your list.")))
+	if p.plan.action == retryAction {
+		subtitle = "The query has found none of the values."
+		card = p.card("Their work is missing", p.emptyResult())
+	}
+
+	leadsOn := count == 0 && p.plan.action != retryAction // otherwise the action does
+	return p.list.comparisonScreen(markQuestion, title, subtitle,
 		scanNotes(p.scan),
 		warningBox(p.answer.Warning),
-		p.found.card("Your application has their work", "Their values are in your list."),
-		p.missing.card("Their work is missing", "Their values are not in your list. If that is incomplete, a retry repeats work."),
-		g.Map(p.leftOut, p.leftOutCard),
-		g.If(len(p.unaskedMembers) > 0, p.staysCard(unaskedAdvice, p.unaskedMembers)),
-		g.If(p.younger > 0, sideNote("Not included: "+output.Plural(p.younger, "younger dead letter")+".")),
-		buttonRow(button(p.list.url("queue"), "Back to the list"), g.If(found+missing > 0, button(p.url("paste"), "Paste another list"))),
+		card,
+		g.Map(p.scan.LeftOut, p.leftOutCard),
+		buttonRow(
+			g.If(leadsOn, primaryButton(p.url("rest"), "Ask for the rest")),
+			button(p.list.url("queue"), "Back to the list"),
+			button(p.url("paste"), "Paste another list"),
+		),
 	)
 }
 
-const unaskedAdvice = "Their values were not among those that you copied, so the query says nothing about them. Compare again"
-
-// describeAnswer counts the pasted values, and those that match nothing.
-func (p *reviewPage) describeAnswer() string {
-	text := "Your list has " + output.Plural(len(p.answer.All()), "value") + "."
-
-	unasked := p.unasked(p.answer)
-	if len(unasked) == 0 {
-		return text
-	}
-
-	var examples []string
-	for _, value := range unasked[:min(len(unasked), maxUnaskedShown)] {
-		examples = append(examples, "“"+output.ListedID(value)+"”")
-	}
-	return text + " No dead letter had " + output.Number(len(unasked)) + " of them, such as " + strings.Join(examples, ", ") + "."
+func (p *reviewPage) damagedScreen(problem error) screen {
+	return p.list.comparisonScreen(markWarning, "Your list is damaged", "It cannot show whose work is done.",
+		warningBox(problem.Error()),
+		buttonRow(primaryButton(p.url("paste"), "Paste another list"), button(p.list.url("queue"), "Back to the list")),
+	)
 }
 
-// card lists every dead letter of the group, with the form that confirms its plan.
-func (r reviewGroup) card(title, explanation string) g.Node {
-	selected := r.plan.selected
+// emptyResult shows the result on which the retry rests.
+func (p *reviewPage) emptyResult() g.Node {
+	lines := strings.Join(p.answer.Outline, "\n")
+
+	return g.Group{
+		g.If(lines == "", h.P(g.Text("The result is empty."))),
+		g.If(lines != "", preformatted("The result", lines)),
+		h.P(g.Text(failure.BeforeRetryingTheRest)),
+	}
+}
+
+// card lists every dead letter of the plan, with the form that confirms it.
+func (p *reviewPage) card(title string, explanation g.Node) g.Node {
+	selected := p.plan.selected
 	if selected.Count == 0 {
-		return g.Map(r.refusals, warningBox)
+		return g.Map(p.cautions, warningBox)
 	}
 
 	item := func(member deadletters.Member) g.Node { return h.Li(memberLabel(member)) }
 
 	return h.Section(h.Class("card group"),
 		h.H2(g.Text(title+": "+output.Number(selected.Count))),
-		h.P(g.Text(explanation)),
+		explanation,
 		h.Ul(h.Class("values"), g.Map(selected.Members, item)),
-		sideNote(r.plan.effect()),
-		g.Map(slices.Concat(r.refusals, r.cautions), warningBox),
-		g.If(!r.blocked, r.plan.form(nil)),
+		sideNote(p.plan.effect()),
+		g.Map(p.cautions, warningBox),
+		g.If(!p.blocked, p.plan.form(nil)),
 	)
 }
 
+// leftOutCard links to dead letters that the plan does not have.
 func (p *reviewPage) leftOutCard(leftOut letter.LeftOut) g.Node {
-	var members []deadletters.Member
-	for _, member := range p.leftOutMembers {
-		if member.Doubt == leftOut.Doubt {
-			members = append(members, member.Member)
+	var items g.Group
+	for _, dead := range p.scan.List.LeftOut {
+		if dead.Doubt == leftOut.Doubt {
+			items = append(items, h.Li(h.A(h.Href(p.list.queue.deadLetterURL("letter", dead.Name)), memberLabel(dead.Member))))
 		}
-	}
-	return p.staysCard(leftOut.Advice, members)
-}
-
-// staysCard links to dead letters that neither group has.
-func (p *reviewPage) staysCard(advice string, members []deadletters.Member) g.Node {
-	item := func(member deadletters.Member) g.Node {
-		return h.Li(h.A(h.Href(p.list.queue.deadLetterURL("letter", member.Name)), memberLabel(member)))
 	}
 
 	return h.Section(h.Class("card"),
-		h.H2(g.Text("Left out: "+output.Number(len(members)))),
-		h.P(g.Text(output.Sentence(advice))),
-		h.Ul(h.Class("values"), g.Map(members, item)),
+		h.H2(g.Text("Left out: "+output.Number(leftOut.Count))),
+		h.P(g.Text(output.Sentence(leftOut.Advice))),
+		h.Ul(h.Class("values"), items),
 	)
 }
 

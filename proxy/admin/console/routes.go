@@ -38,6 +38,7 @@ func (c *Console) routes() http.Handler {
 	mux.Handle("GET /paste", c.handler(c.showPaste))
 	mux.Handle("POST /paste", c.handler(c.takePaste))
 	mux.Handle("GET /review", c.handler(c.showReview))
+	mux.Handle("GET /rest", c.handler(c.readRest))
 
 	mux.Handle("GET /progress", c.handler(c.sendProgress))
 	mux.Handle("GET /exported", c.handler(c.sendExportProgress))
@@ -46,6 +47,7 @@ func (c *Console) routes() http.Handler {
 	mux.Handle("GET /body-text", c.handler(c.sendBodyText))
 
 	mux.Handle("POST /act", c.handler(c.startPlan))
+	mux.Handle("POST /undo", c.handler(c.startUndo))
 	mux.Handle("POST /edit", c.handler(c.startEdit))
 	mux.Handle("POST /retry-now", c.handler(c.startRetryNow))
 	mux.Handle("POST /cancel", c.handler(c.cancelTask))

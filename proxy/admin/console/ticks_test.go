@@ -59,3 +59,21 @@ func TestAnActionOnOneRowLeavesTheOtherTicks(t *testing.T) {
 		w.Want("ticks", ticked, 2)
 	})
 }
+
+func TestARetryOfTickedDeadLettersLeavesOutTheUnknownOutcomesAmongOthers(t *testing.T) {
+	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
+		addDeadLetters(w, "rejected", "invalid")
+		addDeadLetters(w, "unknown-outcome", "a", "b")
+		v := visit(t, w)
+		retryTicked := func() response {
+			return v.open("/confirm?queue=orders&ticked=1&do=retry&ticks=" + v.open(ordersPage).field("ticks"))
+		}
+
+		asked := retryTicked().wants(200, "Retry 1 dead letter?", "Left out: 2 dead letters (unknown-outcome)", "Decide about each")
+		must.Omit(t, asked.text, "number has changed")
+		v.settle(v.post("/act", "plan", asked.field("plan"))).wants(200, "Retried 1")
+		w.WantDeadLetters("a unknown-outcome", "b unknown-outcome")
+
+		retryTicked().wants(200, "Retry 2 dead letters?", "a retry can repeat the work")
+	})
+}

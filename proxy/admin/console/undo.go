@@ -1,71 +1,157 @@
 package console
 
 import (
+	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
-	"path/filepath"
+	"slices"
+	"sync"
+	"time"
 
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
 	"rabbitonce/proxy/deadletters"
-	"rabbitonce/proxy/deadletters/letter"
+	"rabbitonce/proxy/output"
 )
 
-// markDone marks dead letters as done, and returns the command that undoes that. The command is "" if nothing has changed,
-// or if there is neither a backup nor an export. exportName is the file that the operator has downloaded, or "".
-func (p *plan) markDone(
-	ctx context.Context, names letter.Names, exportName string, onProgress deadletters.ProgressFunc,
-) (result deadletters.Result, undo string, err error) {
-	path := exportName
-	if p.savesBackup() {
-		result, path, err = p.queue.markDoneWithBackup(ctx, names, onProgress)
-	} else {
-		result, err = p.queue.deadLetters.MarkDone(ctx, names, nil, onProgress)
-	}
-	if path == "" || !mayHaveChanged(result) {
-		return result, "", err
-	}
+// keptUndos is how many of a queue's latest actions can be undone from its pages.
+const keptUndos = 5
 
-	undo = p.queue.command("dead-letters import", path, result.UndoOptions()...)
-	p.queue.log.Info("dead letters were marked as done", "queue", p.queue.Name, "undo", undo) // a page shows it only once
-	return result, undo, err
+// undo is what it takes to undo one “Mark as done”.
+type undo struct {
+	id       string
+	at       time.Time
+	title    string
+	recorded deadletters.Period
+
+	path    string // of the backup or the downloaded export; may be ""
+	hasFile bool   // the console has written path
+	content []byte // otherwise the backup, unless it was too large
+	command string // "" without a path
 }
 
-// markDoneWithBackup first saves the dead letters in the current folder. It keeps no file that has nothing to undo.
-func (q *queue) markDoneWithBackup(
-	ctx context.Context, names letter.Names, onProgress deadletters.ProgressFunc,
-) (result deadletters.Result, path string, err error) {
-	const noBackup = "nothing was marked as done, because no backup can be saved: %w"
+func (u undo) hasButton() bool { return u.hasFile || len(u.content) > 0 }
 
-	path, err = filepath.Abs(q.deadLetters.BackupName("done"))
-	if err != nil {
-		return result, "", fmt.Errorf(noBackup, err)
-	}
-	file, err := deadletters.CreateFile(path)
-	if err != nil {
-		return result, "", fmt.Errorf(noBackup, err)
-	}
-
-	result, err = q.deadLetters.MarkDone(ctx, names, file, onProgress)
-	err = errors.Join(err, file.Close())
-	if !mayHaveChanged(result) {
-		err = errors.Join(err, os.Remove(path))
-	}
-	return result, path, err
+// undoStore holds the latest undos of a queue. It is safe for concurrent use.
+type undoStore struct {
+	mu  sync.Mutex
+	all []undo
 }
 
-func mayHaveChanged(result deadletters.Result) bool {
-	return result.Changed > 0 || len(result.Unconfirmed) > 0 || !result.Recorded.IsZero()
+func (s *undoStore) add(u undo) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	u.id = rand.Text()
+	u.at = time.Now()
+	s.all = appendBounded(s.all, u, keptUndos)
 }
 
-// undoStep shows the command that undoes an action. It is nil without one.
-func undoStep(command string) g.Node {
-	return g.If(command != "", g.Group{
-		h.P(g.Text("To undo this, run this command with the console's settings. The console's terminal shows it too. " +
-			"If the file is on another machine, give - in its place, and pipe the file in.")),
-		h.P(h.Code(h.ID("undo"), g.Text(command))),
+func (s *undoStore) remove(id string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.all = slices.DeleteFunc(s.all, func(u undo) bool { return u.id == id })
+}
+
+// latest returns the undos, newest first.
+func (s *undoStore) latest() []undo {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	latest := slices.Clone(s.all)
+	slices.Reverse(latest)
+	return latest
+}
+
+// undoSection offers to undo the latest actions. It is nil without any. q may be nil.
+func (q *queue) undoSection() g.Node {
+	if q == nil {
+		return nil
+	}
+
+	latest := q.undos.latest()
+	return g.If(len(latest) > 0, g.Group{
+		h.H2(h.Class("list"), g.Text("Latest actions")),
+		h.Ul(h.Class("rows"), g.Map(latest, q.undoRow)),
 	})
+}
+
+func (q *queue) undoRow(u undo) g.Node {
+	form := h.Form(h.Method("post"), h.Action("undo"),
+		hiddenFields("queue", q.Name, "undo", u.id),
+		pageField(),
+		h.Button(h.Aria("label", "Undo: "+u.title), g.Text("Undo")),
+	)
+	command := g.Group{
+		h.Small(g.Text("To undo this, run this command beside the export, with the console's settings:")),
+		h.Code(h.Class("undo"), g.Text(u.command)),
+	}
+
+	return h.Li(
+		h.Div(h.Class("who"), h.Span(g.Text(u.title)), h.Small(g.Text(formatTime(u.at)+" UTC")), g.If(!u.hasButton(), command)),
+		g.If(u.hasButton(), form),
+	)
+}
+
+// startUndo makes the messages of a “Mark as done” dead letters again.
+func (c *Console) startUndo(w http.ResponseWriter, r *http.Request) error {
+	q, err := c.requestedQueue(r)
+	if err != nil {
+		return err
+	}
+
+	latest := q.undos.latest()
+	i := slices.IndexFunc(latest, func(u undo) bool { return u.id == r.PostForm.Get("undo") })
+	if i < 0 {
+		return output.NotFoundError{Text: "this action is undone already, or newer ones have replaced it: " +
+			"the console's terminal shows the command that undoes it"}
+	}
+
+	run := func(ctx context.Context, onProgress deadletters.ProgressFunc) *actionResult {
+		return q.runUndo(ctx, latest[i], onProgress)
+	}
+	return c.startAction(w, r, "Undoing “"+doneAction.label+"”", run)
+}
+
+func (q *queue) runUndo(ctx context.Context, u undo, onProgress deadletters.ProgressFunc) *actionResult {
+	imported, err := q.importBackup(ctx, u, onProgress)
+	result := &actionResult{title: "The undo is incomplete", err: err, nextURL: selection{queue: q}.withUnknownOutcome().url("queue")}
+
+	if err == nil {
+		q.undos.remove(u.id)
+		result.title = withCount("Restored %s", imported.Imported+imported.Present)
+	}
+
+	if stillDone, ok := errors.AsType[deadletters.StillDoneError](err); ok {
+		q.undos.remove(u.id)
+		u.title = withCount("An earlier success of %s", stillDone.Count)
+		u.recorded = stillDone.Recorded
+		q.undos.add(u)
+
+		for _, dead := range imported.StillDone[:min(stillDone.Count, pageSize)] {
+			result.notes = append(result.notes, "Still done: "+dead.String())
+		}
+		result.err = fmt.Errorf("%w. If it was marked as done wrongly, undo that too, under “Latest actions”", err)
+	}
+	return result
+}
+
+func (q *queue) importBackup(ctx context.Context, u undo, onProgress deadletters.ProgressFunc) (deadletters.Imported, error) {
+	if !u.hasFile {
+		return q.deadLetters.UndoDone(ctx, bytes.NewReader(u.content), u.recorded, onProgress)
+	}
+
+	file, err := os.Open(u.path)
+	if err != nil {
+		return deadletters.Imported{}, fmt.Errorf("read the backup: %w", err)
+	}
+	defer file.Close()
+
+	return q.deadLetters.UndoDone(ctx, file, u.recorded, onProgress)
 }

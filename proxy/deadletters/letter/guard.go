@@ -153,7 +153,7 @@ func (g Guard) Explain(counts map[Doubt]int, reasons []string) []LeftOut {
 		byReason(DoubtConflictSent, "Observe mode has already sent them. "+failure.ConflictSentAdvice),
 		byReason(DoubtConflictUnknown, "Observe mode has already sent them. "+failure.ConflictUnknownAdvice),
 		g.explainOld(),
-		{Doubt: DoubtListed, Advice: "Their value is in the list, so their work may be done. " + decideByName},
+		{Doubt: DoubtListed, Advice: "A list has had their value, so their work may be done. " + decideByName},
 		{Doubt: DoubtNoValue, Advice: "They have no value that a query can ask for. " + decideByName},
 		{Doubt: DoubtSimilarValue, Advice: "The list has their value in another spelling, such as another case, " +
 			"so their work may be done. " + decideByName},

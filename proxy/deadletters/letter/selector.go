@@ -30,6 +30,9 @@ type Selector struct {
 	By     Place // without List, only the value that a listing shows
 	Except bool
 
+	// Round, if not nil, makes List the result of that query. Without List, a listing begins the round after it.
+	Round *Round
+
 	// Guard, if not nil, leaves out selected dead letters whose work may be done. It is no condition, and Match ignores it.
 	Guard *Guard
 }

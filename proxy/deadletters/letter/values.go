@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -27,19 +28,31 @@ const wrapWidth = 60
 
 // Values is a list of IDs, or of the values at a Place, as an application's database has answered. It never changes.
 type Values struct {
-	Warning string // how the list may have been misread, or ""
+	Warning string         // how the list may have been misread, or ""
+	Outline idlist.Outline // its first lines
 
-	all   []string // without repeats, in the list's order
-	exact map[string]bool
-	plain map[string]bool // by plainForm, of the values that differ from it
+	column string
+	all    []string // without repeats, in the list's order
+	exact  map[string]bool
+	plain  map[string]bool // by plainForm, of the values that differ from it
 }
 
 // ReadValues reads a list as package idlist does. column is the heading or the number of its column, or "" to find it.
 // The list may be empty. The errors are UsageErrors.
 func ReadValues(input io.Reader, column string, by Place) (*Values, error) {
-	list, err := openList(input, column, by)
+	file, err := readWhole(input)
+	if err != nil {
+		return nil, output.Usagef("%v", err)
+	}
+	outline, err := idlist.ReadOutline(file)
+	if err != nil {
+		return nil, output.Usagef("%v", err)
+	}
+
+	values := &Values{Outline: outline, column: column, exact: map[string]bool{}, plain: map[string]bool{}}
+	list, err := openList(file, column, by)
 	if errors.Is(err, idlist.ErrEmpty) {
-		return &Values{}, nil
+		return values, nil
 	}
 	if err != nil {
 		return nil, output.Usagef("%v", err)
@@ -52,14 +65,14 @@ func ReadValues(input io.Reader, column string, by Place) (*Values, error) {
 		return nil, output.Usagef("there are several columns: give --column the heading or number of the one that has %s", by)
 	}
 
-	values := &Values{Warning: list.Warning(), exact: make(map[string]bool, list.Count), plain: map[string]bool{}}
+	values.Warning = list.Warning()
 	err = list.Each(values.add)
 	return values, err
 }
 
 const askForLess = "ask only for the values of the dead letters"
 
-func openList(input io.Reader, column string, by Place) (*idlist.List, error) {
+func readWhole(input io.Reader) (*io.SectionReader, error) {
 	content, err := io.ReadAll(io.LimitReader(input, MaxListBytes+1))
 	if err != nil {
 		return nil, err
@@ -67,8 +80,10 @@ func openList(input io.Reader, column string, by Place) (*idlist.List, error) {
 	if len(content) > MaxListBytes {
 		return nil, fmt.Errorf("the list is larger than %d MiB: %s", MaxListBytes>>20, askForLess)
 	}
+	return io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content))), nil
+}
 
-	file := io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content)))
+func openList(file *io.SectionReader, column string, by Place) (*idlist.List, error) {
 	if by.IsID() {
 		return idlist.Open(file, column)
 	}
@@ -105,6 +120,29 @@ func (v *Values) HasSimilar(value string) bool {
 	return v.exact[plain] || v.plain[plain]
 }
 
+// SaysNone reports whether the list is a result without rows, of a query that has asked for these values.
+func (v *Values) SaysNone(asked []string) bool {
+	return v.Outline.HasNoRows(v.column, !slices.ContainsFunc(asked, lacksDigits))
+}
+
+// Foreign returns the rows that are similar to none of these values, apart from a count, and lines without digits, such as headings.
+func (v *Values) Foreign(values []string) (rows []string) {
+	isKnown := map[string]bool{}
+	for _, value := range values {
+		isKnown[plainForm(value)] = true
+	}
+
+	for _, row := range v.all {
+		isFrame := lacksDigits(row) || idlist.IsRowCount(row)
+		if !isFrame && !isKnown[plainForm(row)] {
+			rows = append(rows, row)
+		}
+	}
+	return rows
+}
+
+func lacksDigits(text string) bool { return !strings.ContainsAny(text, "0123456789") }
+
 var (
 	wholeNumber = regexp.MustCompile(`^(?:\+|(-))?0*(\d+)(?:[.,]0+)?$`)
 	decimal     = regexp.MustCompile(`^(?:\+|(-))?0*(\d+)[.,](\d*[1-9])0*$`)
@@ -128,8 +166,9 @@ func CanBeListed(value string) bool {
 	isUnsafe := func(r rune) bool { return !unicode.IsPrint(r) || r == utf8.RuneError || r == '\\' || r == '"' }
 	losesItsEnds := strings.Trim(value, " ,;|") != value
 	mayBeALine := strings.Trim(value, "-+|: ") == "" // of a drawn table
+	isShownEscaped := output.Escape(value) != value
 
-	return !mayBeALine && len(value) <= maxValueBytes && !losesItsEnds && !strings.ContainsFunc(value, isUnsafe)
+	return !mayBeALine && !isShownEscaped && len(value) <= maxValueBytes && !losesItsEnds && !strings.ContainsFunc(value, isUnsafe)
 }
 
 // SQLList returns values that CanBeListed as text for IN (...). Without any, that matches no row.

@@ -104,3 +104,58 @@ func TestAWrappedValueIsNotMissing(t *testing.T) {
 	must.Succeed(t, err)
 	must.Equal(t, "similar", true, values.HasSimilar(start+"end"))
 }
+
+func TestOnlyAResultWithoutRowsSaysNone(t *testing.T) {
+	for _, c := range []struct {
+		content, column, asked string
+		want                   bool
+	}{
+		{"", "", "K-1", true},
+		{"\ufeffnumber\r\n", "", "K-1", true},
+		{"number\n(0 Zeilen)\n", "", "K-1", true},
+		{"Empty set (0.00 sec)\n", "", "K-1", true},
+		{" ref1 \n------\n(0 rows)\n\n", "", "ann", true},
+		{"\"ref1\"\n", "ref1", "ann", true},
+		{"ref1\n", "", "K-1", false},
+		{"#ann\n", "", "ann", false},
+		{"Ann.\n", "", "ann", false},
+		{"####\n", "", "1001", false},
+		{"1\n", "1", "1001", false},
+		{"number\nMar\n", "", "2027-03", false},
+		{" number \n------\n(3 rows)\n", "", "K-1", false},
+		{"+-----+\n| K-1 |\n+-----+\n", "", "K-1", false},
+		{"K-1\n-----\n", "", "K-1", false},
+	} {
+		list, err := ReadValues(strings.NewReader(c.content), c.column, Place{})
+		must.Succeed(t, err)
+		must.Equal(t, c.content, c.want, list.SaysNone([]string{c.asked}))
+	}
+}
+
+func FuzzRound(f *testing.F) {
+	f.Add(Round{Checksum: Checksum("K-1")}.Omitting([]string{"K-2", "K-3"}).String())
+	f.Add("5d41402a.")
+
+	f.Fuzz(func(t *testing.T, text string) {
+		round, err := ParseRound(text)
+		if err != nil {
+			return
+		}
+
+		again, err := ParseRound(round.String())
+		must.Succeed(t, err)
+		must.Equal(t, "the round", round.String(), again.String())
+	})
+}
+
+func FuzzAResultWithTheValueNeverSaysNone(f *testing.F) {
+	f.Add("number\n", "\n")
+	f.Add("+---+\n| ", " |\n+---+\n")
+
+	f.Fuzz(func(t *testing.T, before, after string) {
+		list, err := ReadValues(strings.NewReader(before+"\nK-17\n"+after), "", Place{})
+		if err == nil && list.Has("K-17") && list.SaysNone([]string{"K-17"}) {
+			t.Fatalf("%q has no rows", list.Outline)
+		}
+	})
+}

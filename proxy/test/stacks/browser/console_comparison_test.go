@@ -58,7 +58,7 @@ func (s *forgetfulShop) query(numbers string) string {
 	return fmt.Sprintf(" number\n--------\n%s\n(%d rows)\n", strings.Join(rows, "\n"), len(rows))
 }
 
-func TestConsoleSettlesAHundredUnknownOutcomesByOneQuery(t *testing.T) {
+func TestConsoleSettlesAHundredUnknownOutcomesByTwoQueries(t *testing.T) {
 	t.Parallel()
 	shop := &forgetfulShop{requests: map[string]int{}, saved: map[string]int{}}
 	d := deployForFaults(t, shop.serve)
@@ -90,12 +90,16 @@ func TestConsoleSettlesAHundredUnknownOutcomesByOneQuery(t *testing.T) {
 	o.see("compare-fields", "Choose a field", "json:/price/currency", "the message ID")
 	o.choose("json:/number")
 
-	o.tabTo("Copy: For IN")
-	o.press("Enter", 0)
-	o.await(`document.activeElement.innerText === "Copied"`)
-	var copied string
-	o.browser.ask(t, "navigator.clipboard.readText()", &copied)
-	answer := shop.query(copied)
+	query := func() string {
+		o.tabTo("Copy: For IN")
+		o.press("Enter", 0)
+		o.await(`document.activeElement.innerText === "Copied"`)
+
+		var copied string
+		o.browser.ask(t, "navigator.clipboard.readText()", &copied)
+		return shop.query(copied)
+	}
+	answer := query()
 
 	publish(103) // is saved, but the query has not seen it
 	d.WaitDepth(d.Dead, 101)
@@ -104,15 +108,19 @@ func TestConsoleSettlesAHundredUnknownOutcomesByOneQuery(t *testing.T) {
 	o.write(answer)
 	o.see("compare-paste", "Ask your database about 100 values")
 	o.choose("Review")
-	o.see("compare-review", "Review 100 dead letters", "has their work: 34", "is missing: 66")
+	o.see("compare-review", "Review 34 dead letters", "has their work: 34")
 
 	o.choose("Mark 34")
-	o.see("compare-marked", "Review 66 dead letters", "Marked 34 dead letters as done", "To undo")
-	var undo string
-	o.browser.ask(t, `document.getElementById("undo").innerText`, &undo)
+	o.see("compare-marked", "Ask again for the other 66 values", "Marked 34 dead letters as done", "Latest actions")
+	answer = query()
+	o.tabTo("Paste the values")
+	o.write(answer)
+	o.choose("Review")
+	o.see("compare-none", "is missing: 66", "(0 rows)")
+
 	o.choose("Retry 66")
-	o.seeAt("compare-finished", desk).wants(t, "Your list settles no more dead letters", "Retried 66 dead letters")
-	must.Equal(t, "buttons and links chosen", 7, o.choices)
+	o.seeAt("compare-finished", desk).wants(t, "1 dead letter with an unknown outcome", "Retried 66 dead letters")
+	must.Equal(t, "buttons and links chosen", 8, o.choices)
 
 	o.choose("Check the outcome")
 	o.reloadUntil("66 of 66")
@@ -126,16 +134,13 @@ func TestConsoleSettlesAHundredUnknownOutcomesByOneQuery(t *testing.T) {
 	shop.mu.Unlock()
 	d.WaitDepth(d.Dead, 1)
 
-	t.Run("the shown command undoes Mark as done", func(t *testing.T) {
+	t.Run("a button undoes Mark as done", func(t *testing.T) {
 		o := o.in(t)
-		printed, err := d.Process(settings, shared.Binary.Path, strings.Fields(undo)[1:]...).CombinedOutput()
-		if err != nil {
-			t.Fatalf("%s: %v\n%s", undo, err, printed)
-		}
+		o.visit("/queue?queue=" + d.Queue)
+		o.choose("Undo: Marked 34")
 
-		o.visit("/queue?reason=unknown-outcome&queue=" + d.Queue)
 		page := o.seeAt("compare-undone", deskWindow)
-		page.wants(t, "35 dead letters with an unknown outcome")
+		page.wants(t, "35 dead letters with an unknown outcome", "Restored 34 dead letters")
 		must.Omit(t, page.Text, "succeeded since")
 	})
 

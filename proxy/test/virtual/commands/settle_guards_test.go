@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/test/kit/exports"
 	"rabbitonce/proxy/test/kit/must"
 	"rabbitonce/proxy/test/kit/world"
 )
@@ -57,14 +58,12 @@ func TestAListThatMatchesNothingLeadsToNoBlindRetry(t *testing.T) {
 	withShop(t, func(s *shop) {
 		s.leaveUnknown([]string{"K-1", "K-2"}, "K-1")
 
-		for _, answer := range []string{"K-1|10.00\n", "number\n", "17\n"} {
+		for _, answer := range []string{"K-1|10.00\n", "17\n", "####\n", "(1 row)\n"} {
 			s.save(answer)
 			done := s.settle(s.run(listValues))
-			s.Want("the exit code of done", done.Code, 0)
-
-			retry := s.suggestion(done, "To retry the rest:")
-			s.WantText("the printed retry", s.run(retry).Stderr, "[y/N]", strings.TrimSpace(answer))
-			s.WantText("a typed retry", s.run(regexp.MustCompile(`--expect \w+`).ReplaceAllString(retry, "")).Stderr, "[y/N]")
+			s.Want("the exit code of done", done.Code, 1)
+			s.WantText("the refusal", done.Stderr, strings.TrimSpace(answer))
+			must.Omit(s.t, done.Stdout+done.Stderr, "dead-letters retry")
 		}
 		s.wantRows("K-1")
 	})
@@ -85,34 +84,22 @@ func TestTheStepsSendNothingThatAnUndoHasRestoredBetweenThem(t *testing.T) {
 				if undoBefore == "done" {
 					undo()
 				}
-				last := s.settle(listed)
+				listed = s.follow(s.settle(listed), askAgain)
 				if undoBefore == "retry" {
+					s.query(listed)
 					undo()
-					last = s.run(s.suggestion(last, "To retry the rest:") + " --yes")
-					s.Want("the exit code", last.Code, 1)
+
+					refused := s.settle(listed)
+					s.Want("the exit code", refused.Code, 1)
+					listed = s.follow(refused, "Ask again:")
 				}
-				must.Omit(s.t, last.Stdout, "dead-letters retry")
 				s.wantRows("K-1", "K-3")
 
-				listed = s.follow(last, "with a new query:")
-				s.query(listed)
-				s.follow(s.settle(listed), "To retry the rest:")
+				s.followSteps(listed, exports.Psql)
 				s.wantRows("K-1", "K-2", "K-3", "K-4")
 			})
 		})
 	}
-}
-
-func TestTheRetryRefusesAnotherListThanThatOfDone(t *testing.T) {
-	withShop(t, func(s *shop) {
-		s.leaveUnknown([]string{"K-1", "K-2"}, "K-1")
-		listed := s.run(listValues)
-		s.query(listed)
-		done := s.settle(listed)
-
-		s.save("")
-		s.WantText("the refusal", s.follow(done, "To retry the rest:").Stderr, "nothing was retried")
-	})
 }
 
 func TestAListMaySelectOnlySomeOfTheListedIDs(t *testing.T) {
@@ -122,7 +109,7 @@ func TestAListMaySelectOnlySomeOfTheListedIDs(t *testing.T) {
 		s.query(listed)
 
 		done := s.settle(listed)
-		s.Want("the exit codes", []int{done.Code, s.follow(done, "To retry the rest:").Code}, []int{0, 0})
+		s.Want("the exit codes", []int{done.Code, s.retryRest(done).Code}, []int{0, 0})
 		s.wantRows("K-1", "K-2")
 	})
 }
@@ -135,7 +122,7 @@ func TestWithoutAWritableFolderASecondRunKeepsTheUndoOfTheFirst(t *testing.T) {
 	world.RunSerially(t, shopOptions, func(t *testing.T, w *world.World) {
 		s := newShop(&terminal{World: w, t: t})
 		s.leaveUnknown([]string{"K-1", "K-2"})
-		step := regexp.MustCompile(`^(.+) >>(\S+) && rabbitonce (.+) <\S+$`).FindStringSubmatch(s.suggestion(s.run(listValues), "the rest:"))
+		step := regexp.MustCompile(`^(.+) >>(\S+) && rabbitonce (.+) <\S+$`).FindStringSubmatch(s.suggestion(s.run(listValues), "Then:"))
 		export, file, done := step[1], step[2], step[3]
 
 		backup := s.run(export).Stdout

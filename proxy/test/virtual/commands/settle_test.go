@@ -16,6 +16,7 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
+	"rabbitonce/proxy/test/kit/exports"
 	"rabbitonce/proxy/test/kit/must"
 	"rabbitonce/proxy/test/kit/world"
 )
@@ -90,19 +91,17 @@ func (s *shop) publish(messages ...amqp.Publishing) {
 	}
 }
 
-// query saves those of the listed values that the shop has, as psql prints them.
-func (s *shop) query(listed world.Result) {
+// savedOf returns those of the listed values that the shop has.
+func (s *shop) savedOf(listed world.Result) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	answer := " number \n--------\n"
-	for value := range strings.FieldsSeq(listed.Stdout) {
-		if slices.Contains(s.rows, value) {
-			answer += " " + value + "\n"
-		}
-	}
-	s.save(answer + "(2 rows)\n\n")
+	values := strings.FieldsFunc(listed.Stdout, func(r rune) bool { return strings.ContainsRune("\n',", r) })
+	return slices.DeleteFunc(values, func(value string) bool { return !slices.Contains(s.rows, value) })
 }
+
+// query saves the result for the listed values, as psql prints it.
+func (s *shop) query(listed world.Result) { s.save(exports.Psql(s.savedOf(listed))) }
 
 func (s *shop) save(answer string) {
 	must.Succeed(s.t, os.WriteFile(filepath.Join(s.folder, "saved.txt"), []byte(answer), 0o600))
@@ -111,8 +110,21 @@ func (s *shop) save(answer string) {
 // settle confirms the command that a listing has printed.
 func (s *shop) settle(listed world.Result) world.Result {
 	s.t.Helper()
-	line := s.suggestion(listed, "how to retry the rest:")
-	return s.answer("y", answerFile.ReplaceAllLiteralString(line, filepath.Join(s.folder, "saved.txt")))
+	return s.answer("y", s.withAnswerFile(s.suggestion(listed, "Then:")))
+}
+
+const askAgain = "ask again for the rest:"
+
+// retryRest follows the steps after done, with a sound query.
+func (s *shop) retryRest(done world.Result) world.Result {
+	s.t.Helper()
+	listed := s.follow(done, askAgain)
+	s.query(listed)
+	return s.settle(listed)
+}
+
+func (s *shop) withAnswerFile(line string) string {
+	return answerFile.ReplaceAllLiteralString(line, filepath.Join(s.folder, "saved.txt"))
 }
 
 var answerFile = regexp.MustCompile(`saved-\S+\.txt`)
@@ -137,7 +149,7 @@ func (s *shop) wantWaiting(ids ...string) {
 
 const listValues = "dead-letters list orders --reason unknown-outcome --by json:/orderId --values"
 
-func TestThreeCommandsAndOneQuerySettleAHundredUnknownOutcomes(t *testing.T) {
+func TestFourCommandsAndTwoQueriesSettleAHundredUnknownOutcomes(t *testing.T) {
 	withShop(t, func(s *shop) {
 		var all, saved []string
 		for n := 1; n <= 100; n++ {
@@ -163,7 +175,7 @@ func TestThreeCommandsAndOneQuerySettleAHundredUnknownOutcomes(t *testing.T) {
 		s.order("late")
 		s.wait(5 * time.Minute)
 		s.answerAgain()
-		retried := s.follow(done, "To retry the rest:")
+		retried := s.retryRest(done)
 
 		s.Want("exit codes", []int{listed.Code, done.Code, retried.Code}, []int{0, 0, 0})
 		s.WantText("the results", done.Stdout+retried.Stdout, "marked as done: 50", "retried: 50")
@@ -190,9 +202,9 @@ func TestSettlingByWhatIsPrinted(t *testing.T) {
 		s.run("dead-letters list orders --by json:/orderId --id m/K-1 --json --bodies")
 		listed := s.run("dead-letters list orders --since 1h --by json:/orderId --sql")
 
-		s.save("\ufeffK-1\r\nK-3\r\nK-4\r\nK-99\r\n")
+		s.save("\ufeffK-1\r\nK-3\r\nK-4\r\n")
 		done := s.settle(listed)
-		s.follow(done, "To retry the rest:")
+		s.retryRest(done)
 
 		s.wantRows("K-1", "K-10", "K-3", "K-3", "k-4", "plain text")
 		s.wantWaiting("m/K-3", "another", "m/K-4", "text", "m/K-5")
@@ -214,7 +226,8 @@ func TestAWrongDoneIsUndoneByThePrintedStep(t *testing.T) {
 		s.WantText("the question", wrong.Stderr, "  m/saved\n", "  m/lost\n", "  m/resent\n")
 		s.wantWaiting()
 
-		s.WantText("the undo", s.follow(wrong, "To undo:").Stdout, "successes forgotten: 2", "imported: 3")
+		undone := s.follow(wrong, "To undo:")
+		s.WantText("the undo", undone.Stdout+undone.Stderr, "successes forgotten: 2", "imported: 3", "m/resent  done at")
 		s.WantText("a second undo", s.follow(wrong, "To undo:").Stdout, "successes forgotten: 0", "imported: 0")
 		s.WantRecord("m/resent", dedup.StateDone)
 
@@ -223,7 +236,7 @@ func TestAWrongDoneIsUndoneByThePrintedStep(t *testing.T) {
 
 		listed := s.run(listValues)
 		s.query(listed)
-		s.follow(s.settle(listed), "To retry the rest:")
+		s.retryRest(s.settle(listed))
 		s.wantRows("saved", "lost", "resent")
 		s.wantWaiting()
 		s.Want("the retry is flagged", s.Requests("m/lost")[1].Flagged, true)
@@ -287,7 +300,7 @@ func TestOneListSettlesOnlyOneKindOfEvent(t *testing.T) {
 
 		listed = s.follow(listed, "at a time.\n")
 		s.query(listed)
-		s.follow(s.settle(listed), "To retry the rest:")
+		s.settle(listed)
 		s.wantRows("K-1")
 		s.wantWaiting("paid")
 	})
@@ -311,11 +324,11 @@ func TestAnEmptyListSelectsNothing(t *testing.T) {
 
 		// A query that has failed leaves an empty file too.
 		done := s.settle(s.run(listValues))
-		s.WantText("the result", done.Stdout, "marked as done: 0", "A query that has failed")
-		s.Want("the exit code without an answer", s.follow(done, "To retry the rest:").Code, 1)
+		s.WantText("the result", done.Stdout, "marked as done: 0")
+		s.Want("the exit code without an answer", s.follow(done, "To retry them:").Code, 1)
 		s.wantRows()
 
-		s.answer("y", s.suggestion(done, "To retry the rest:"))
+		s.answer("y", s.suggestion(done, "To retry them:"))
 		s.wantRows("K-1")
 	})
 }
@@ -333,7 +346,7 @@ func TestTheRestOmitsWhatIsInTheListEvenBeforeDone(t *testing.T) {
 		s.WantText("for done", s.answer("m/K-1", "dead-letters done orders --yes --until 1m --except -").Stderr, "with --ids")
 		s.WantText("without a list", s.run("dead-letters retry orders --by mark --all").Stderr, "add --ids")
 
-		s.WantText("the notes", s.answer(answer, retry+" --until 1m").Stderr, "m/K-1  "+forward.Mark(s.Key("m/K-1"))+"  (in-list)")
+		s.WantText("the notes", s.answer(answer, retry+" --until 1m --yes").Stderr, "m/K-1  "+forward.Mark(s.Key("m/K-1"))+"  (in-list)")
 		s.wantRows("K-1", "K-10")
 	})
 }
@@ -416,7 +429,27 @@ func TestANewIDForOneOfTwoEqualBodiesNeedsAConfirmation(t *testing.T) {
 		s.Want("the exit code for a body of its own", s.run("dead-letters edit orders --keep-body "+names[1]).Code, 0)
 		s.wantRows("once")
 
-		s.answer("y", "dead-letters edit orders --keep-body "+names[0])
+		s.answer("y\ny", "dead-letters edit orders --keep-body "+names[0])
 		s.wantRows("once", "twice")
+		s.wantWaiting()
 	})
+}
+
+func TestTheTwinsOfAMessageWithoutAnIDStayUnlessTheOperatorDiscardsThem(t *testing.T) {
+	for input, option := range map[string]string{"y\nn": "", "y": "", "y\ny": "--yes"} {
+		t.Run(input, func(t *testing.T) {
+			withShop(t, func(s *shop) {
+				s.publish(orderMessage("", "thrice"), orderMessage("", "thrice"), orderMessage("", "thrice"))
+				name := regexp.MustCompile(`(?m)^[0-9a-f]{12}`).FindString(s.run("dead-letters list orders").Stdout)
+
+				edited := s.answer(input, "dead-letters edit orders --keep-body "+name+" "+option)
+				s.Want("the exit code", edited.Code, 0)
+				s.wantWaiting("", "")
+
+				s.answer("y", strings.ReplaceAll(s.suggestion(edited, "this one again:"), "'", ""))
+				s.wantRows("thrice")
+				s.wantWaiting()
+			})
+		})
+	}
 }
