@@ -116,11 +116,11 @@ func TestConsoleSettlesAHundredUnknownOutcomesByTwoQueries(t *testing.T) {
 	o.tabTo("Paste the values")
 	o.write(answer)
 	o.choose("Review")
-	o.see("compare-none", "is missing: 66", "(0 rows)")
+	o.see("compare-none", "Review 66 dead letters", "is missing: 66", "(0 rows)")
 
 	o.choose("Retry 66")
 	o.seeAt("compare-finished", desk).wants(t, "1 dead letter with an unknown outcome", "Retried 66 dead letters")
-	must.Equal(t, "buttons and links chosen", 8, o.choices)
+	must.Equal(t, "buttons and links chosen", 9, o.choices)
 
 	o.choose("Check the outcome")
 	o.reloadUntil("66 of 66")
