@@ -111,7 +111,7 @@ func TestAComparisonSettlesOnlyWhatTheQueryHasCovered(t *testing.T) {
 		v.confirm(review, missing).wants(200, "Retried 3 dead letters")
 		time.Sleep(10 * time.Minute)
 
-		w.WantDone("late", "of-K-10")
+		w.WantDone("of-K-10", "late")
 		w.WantRecord("of-K-1", dedup.StateDone)
 		for id, want := range map[string]int{"of-K-1": 1, "of-K-10": 2, "of-K-2": 2, "young": 1, "of-K-4": 1, "late": 1} {
 			w.Want("requests for "+id, len(w.Requests(id)), want)
