@@ -91,8 +91,9 @@ func (c *deadLetterCall) printListReport(report *deadletters.ListReport) {
 		c.printNote(fmt.Sprintf("  %s  (%s)", dead.Member, dead.Doubt))
 	}
 
-	isJudged := report.Verdict == deadletters.VerdictNone || report.Verdict == deadletters.VerdictFound // only headings are left
-	if !c.selector.Except && !isJudged {                                                                // with --except, done may have removed those that match
+	// With --except, done may have removed the dead letters that match. A verdict has accounted for every line.
+	isJudged := report.Verdict == deadletters.VerdictNone || report.Verdict == deadletters.VerdictFound
+	if !c.selector.Except && !isJudged {
 		c.printUnmatched(report)
 	}
 }

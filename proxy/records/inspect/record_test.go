@@ -61,7 +61,9 @@ func TestRecordText(t *testing.T) {
 			[]string{"done, HTTP status 201", "1h0m0s ago", "in no queue", "a record lives for 96h"},
 			[]string{"dead", "lease", "to do"},
 		},
-		"done, recorded late": {dedup.Record{State: dedup.StateDone, Attempts: 1, At: now}, []string{"last outcome     done, without a recorded status"}, nil},
+		"done, recorded late": {
+			dedup.Record{State: dedup.StateDone, Attempts: 1, At: now}, []string{"last outcome     done, without a recorded status"}, nil,
+		},
 		"dead for good": {
 			dedup.Record{
 				State: dedup.StateDead, Attempts: 1, Unknown: 1, EverUnknown: true, At: now, NotBefore: now.Add(time.Minute),

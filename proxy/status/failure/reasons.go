@@ -27,8 +27,8 @@ const LookOutsideTheDatabase = "The query cannot show work outside the database,
 const CountWhatASuccessLeaves = "Count only what a successful request leaves, even if it was deleted or archived since."
 
 // BeforeRetryingTheRest precedes the retry that follows a result without rows.
-const BeforeRetryingTheRest = "A failed query has no rows either. Retry only if it has run, and if no work was done outside the database, " +
-	"such as a charge."
+const BeforeRetryingTheRest = "A failed query has no rows either. " +
+	"Retry only if it has run, and if no work was done outside the database, such as a charge."
 
 // CheckTheService is the same step, as a clause that "If so" can follow.
 const CheckTheService = "check whether the service processed the message, once neither it nor its database can still be working on it " +
