@@ -133,7 +133,8 @@ func (a *Attempt) searchedInVain() bool {
 // lookBeforeRetry is in the error of each dead letter whose retry no search protects. The manual names these words.
 const lookBeforeRetry = "look in the service before you retry it"
 
-// explainSearch adds to the error of an unknown outcome what the search has made of it, and so what an operator must do.
+// explainSearch begins the error of an unknown outcome with what the search has made of it, and so with what an operator
+// must do. A list shows only that beginning.
 func (a *Attempt) explainSearch(deadLetter *message.DeadLetter) {
 	if deadLetter.Reason != dedup.ReasonUnknownOutcome || !a.deliverer.Cfg.Forward.Searches() {
 		return
@@ -150,7 +151,7 @@ func (a *Attempt) explainSearch(deadLetter *message.DeadLetter) {
 	}
 
 	if deadLetter.Problem != "" {
-		advice = deadLetter.Problem + "; " + advice
+		advice += ". The request's error: " + deadLetter.Problem
 	}
 	deadLetter.Problem = advice
 }

@@ -114,7 +114,7 @@ func TestTheDeadLetterOfASlowRequest(t *testing.T) {
 		time.Sleep(4 * time.Minute)
 
 		shown := w.Command("dead-letters", "show", world.Queue, story.DeadLetterNames(w)[0]).Stdout
-		w.WantText("the dead letter", shown, "retry it once the lock or stall in the service is over")
+		w.WantText("the dead letter", shown, "Retry it only once the lock or stall in the service is over")
 
 		listed := w.Command("dead-letters", "list", world.Queue).Stdout
 		w.WantText("the list", listed, "The retry searches first", "retry orders --reason unknown-outcome --until")
