@@ -23,8 +23,8 @@
  *   one_copy         retry now: the command leaves no second copy of a message
  *   no_repeat        restore: no duplicate is POSTed while a listed replica remembers the record that was lost
  *                    crash: no redelivery is POSTed as new after its request was sent
- *   no_needless_doubt  crash: a message that was never sent is doubted only if Redis has restarted, and a process was killed
- *                    or the message had the broker's flag before
+ *   no_needless_doubt  crash: a message that was never sent is doubted only if Redis has restarted, and a process was killed,
+ *                    the message had the broker's flag before, or no copy could replace it: see IS_PRICE in crash.pml
  *   stays_forgotten  restore: no replica writes a record again that was deleted on purpose
  *   keeps_newer      restore: no record is written again over a later one
  *   success_wins     restore: a success replaces an unknown outcome that was written again
