@@ -54,7 +54,8 @@ func TestAReplicaThatDiesInAFailoverRaisesDoubt(t *testing.T) {
 
 	tr.killPrimary(t)
 
-	wantEqual(t, "doubted", heldBySender, startSending(t, cfg, "orders").redeliver(2*heldBySender))
+	// The servers are young, and have no append-only file.
+	wantEqual(t, "doubted", heldBySender+senderOptions.UnknownHeld, startSending(t, cfg, "orders").redeliver(3*heldBySender))
 }
 
 func TestAReplicaThatDiesWithAnyPrimaryOfAClusterRaisesDoubt(t *testing.T) {
@@ -70,4 +71,17 @@ func TestAReplicaThatDiesWithAnyPrimaryOfAClusterRaisesDoubt(t *testing.T) {
 
 		wantEqual(t, "doubted", heldBySender, startSending(t, c.config(), queue).redeliver(2*heldBySender))
 	}
+}
+
+func TestAClusterThatComesBackEmptyRaisesDoubt(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 0)
+	startSending(t, c.config(), "orders")
+
+	for _, primary := range c.primaries {
+		must(t, errors.Join(primary.kill(), primary.start()))
+	}
+	must(t, within(patience, c.complete))
+
+	wantEqual(t, "doubted", senderOptions.UnknownHeld, startSending(t, c.config(), "orders").redeliver(2*heldBySender))
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-const heldBySender = 3
+var senderOptions = SenderOptions{Held: heldBySender, UnknownHeld: heldBySender + 1, OnDoubt: func(int) {}}
 
 // sending is a replica of one queue.
 type sending struct {
@@ -21,10 +21,10 @@ type sending struct {
 func startSending(t *testing.T, cfg Config, queue string) sending {
 	t.Helper()
 	replica := startRemembering(t, cfg)
-	senders := NewSenders(replica.Store, "rabbitonce", queue, heldBySender, func(int) {})
-	must(t, senders.Keep(t.Context(), true))
+	senders := NewSenders(replica.Store, "rabbitonce", queue, senderOptions)
+	beat(t, senders)
 
-	senders.joinedAt.Store(new(time.Now().Add(-reconnectTime)))
+	senders.known.Load().joinedAt = time.Now().Add(-reconnectTime)
 	return sending{replica, senders, queue}
 }
 
@@ -55,16 +55,4 @@ func (s sending) wantTakeover(request ClaimRequest) {
 	if seen.Record.State != StateProcessing || seen.HeldBy(request.Token) || left > most+time.Millisecond {
 		s.t.Errorf("%s: %+v, for another %v", request.Key, seen.Record, left)
 	}
-}
-
-// others returns the names of the other senders.
-func (s sending) others() (names []string) {
-	s.t.Helper()
-	list, err := s.change(s.t.Context(), sender{})
-	must(s.t, err)
-
-	for _, listed := range list {
-		names = append(names, listed.name)
-	}
-	return names
 }

@@ -30,15 +30,17 @@ func TestRedeliveriesAreDoubtedOnlyIfAReplicaHasDiedWithRedis(t *testing.T) {
 		"both die":              {syncsEverySecond, func(t *testing.T, s *redisServer, _ sending) { stopAndStart(t, s) }, heldBySender},
 		"only the replica dies": {syncsEverySecond, func(*testing.T, *redisServer, sending) {}, 0},
 		"the replica survives":  {syncsEverySecond, func(t *testing.T, s *redisServer, r sending) { stopAndStart(t, s); r.mark() }, 0},
-		"the replica has left":  {syncsEverySecond, func(t *testing.T, s *redisServer, r sending) { r.Leave(); stopAndStart(t, s) }, 0},
+		"the replica has left":  {syncsEverySecond, func(t *testing.T, s *redisServer, r sending) { r.unlist(); stopAndStart(t, s) }, 0},
 		"it leaves before it has noticed the restart": {
-			syncsEverySecond, func(t *testing.T, s *redisServer, r sending) { stopAndStart(t, s); r.Leave() }, 0,
+			syncsEverySecond, func(t *testing.T, s *redisServer, r sending) { stopAndStart(t, s); r.unlist() }, 0,
 		},
 		"it leaves after its canary was evicted": {
-			syncsEverySecond, func(t *testing.T, s *redisServer, r sending) { order(t, newClient(t, s), "SCRIPT FLUSH"); r.Leave() }, 0,
+			syncsEverySecond, func(t *testing.T, s *redisServer, r sending) { order(t, newClient(t, s), "SCRIPT FLUSH"); r.unlist() }, 0,
 		},
-		"it rests":               {syncsEverySecond, func(t *testing.T, s *redisServer, r sending) { r.rest(); stopAndStart(t, s) }, 0},
-		"Redis comes back empty": {nil, func(t *testing.T, s *redisServer, _ sending) { crashAndStart(t, s) }, 0},
+		"Redis syncs each write, but not during a rewrite": {
+			append([]string{"--no-appendfsync-on-rewrite", "yes"}, syncsEachWrite...),
+			func(t *testing.T, s *redisServer, _ sending) { crashAndStart(t, s) }, heldBySender,
+		},
 		"Redis syncs each write": {
 			syncsEachWrite, func(t *testing.T, s *redisServer, _ sending) { crashAndStart(t, s) }, 0,
 		},
@@ -75,7 +77,7 @@ func TestAReplicaThatIsSlowToReconnectRaisesNoDoubt(t *testing.T) {
 	stopAndStart(t, server)
 
 	quick := startSending(t, server.config(), "orders")
-	quick.joinedAt.Store(new(time.Now()))
+	quick.known.Load().joinedAt = time.Now()
 	request := claimRequest("rabbitonce:orders:1")
 	granted := wantClaim(t, quick.Store, request, Claimed)
 
@@ -110,90 +112,78 @@ func TestReplicasWhoseCanariesAreEvictedInTurnRaiseNoDoubt(t *testing.T) {
 	}
 }
 
-// rest lets a replica rest that has made a claim.
-func (s sending) rest() {
-	must(s.t, s.Wake(s.t.Context()))
-	s.Rest()
+// unlist lets a replica leave the list, once Redis answers.
+func (s sending) unlist() {
+	s.t.Helper()
+	must(s.t, within(patience, func() error { return s.Leave(s.t.Context()) }))
+	wantEqual(s.t, "is listed", false, s.IsListed())
 }
 
-func TestARestingReplicaSendsOnlyOnceRedisHasSavedItsLine(t *testing.T) {
-	t.Parallel()
-	server := newServer(t, syncsEverySecond...)
-	replica, other := startSending(t, server.config(), "orders"), startSending(t, server.config(), "orders")
-
-	replica.rest()
-	replica.keptAt = time.Time{}
-	must(t, replica.Keep(t.Context(), false))
-	wantEqual(t, "senders during the rest", 0, len(other.others()))
-
-	began := time.Now()
-	must(t, replica.Wake(t.Context()))
-	wantEqual(t, "has waited for the disk", true, time.Since(began) >= syncTime)
-
-	stopAndStart(t, server)
-	wantEqual(t, "doubted", 2*heldBySender, startSending(t, server.config(), "orders").redeliver(3*heldBySender))
-}
-
-func TestAReplicaStaysListedIfRedisMayLoseMinutes(t *testing.T) {
-	t.Parallel()
-	server := newServer(t)
-	replica := startSending(t, server.config(), "orders")
-
-	replica.rest()
-
-	wantEqual(t, "the senders", []string{replica.own.name}, startSending(t, server.config(), "orders").others())
-}
-
-func TestADeadReplicaIsUnlisted(t *testing.T) {
+func TestWhatARedisTellsOfItsPersistence(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		withRedis, consuming bool
-		after                time.Duration
-		isListed             bool
+		args    []string
+		rights  string
+		doubted int
+		canRest bool
 	}{
-		"soon if Redis has outlived it":      {after: sendersInterval},
-		"not yet if it has died with Redis":  {withRedis: true, consuming: true, after: doubtTime / 2, isListed: true},
-		"once its deliveries have come back": {withRedis: true, consuming: true, after: doubtTime},
-		"never during a pause":               {withRedis: true, after: doubtTime, isListed: true},
+		"its defaults":                {nil, "+config", senderOptions.UnknownHeld, false},
+		"an append-only file":         {syncsEverySecond, "+config", 0, true},
+		"the manual's user":           {syncsEverySecond, "on", 0, false},
+		"only CONFIG shows that file": {syncsEverySecond, "-info +config", 0, true},
+		"nothing shows it":            {syncsEverySecond, "-info", senderOptions.UnknownHeld, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			server := newServer(t, syncsEverySecond...)
-			dead, alive := startSending(t, server.config(), "orders"), startSending(t, server.config(), "orders")
-			must(t, dead.StopRestoring(t.Context()))
-			if c.withRedis {
-				stopAndStart(t, server)
-				alive.mark()
-			}
+			server := newServer(t, c.args...)
+			cfg := asDocumentedUser(t, server.config(), server)
+			order(t, newClient(t, server), "ACL SETUSER rabbitonce "+c.rights)
 
-			replica := startSending(t, server.config(), "orders")
-			replica.keptAt = time.Time{}
-			for name, since := range replica.goneSince {
-				replica.goneSince[name] = since.Add(-c.after)
-			}
-			must(t, replica.Keep(t.Context(), c.consuming))
+			replica := startSending(t, cfg, "orders")
 
-			want := []string{alive.own.name}
-			if c.isListed {
-				want = []string{dead.own.name, alive.own.name}
-			}
-			wantEqual(t, "the other senders", want, replica.others())
+			wantEqual(t, "doubted", c.doubted, replica.redeliver(2*heldBySender))
+			wantEqual(t, "can rest", c.canRest, replica.CanRest(t.Context()))
 		})
 	}
 }
 
-func TestASenderIsListedAgainAfterALossButNotAfterLeaving(t *testing.T) {
+// Catches: a canary of the queue that outlives Redis's run, as the scripts of Redis 6.2 can.
+func TestTheQueuesCanaryBelongsToOneRunOfRedis(t *testing.T) {
 	t.Parallel()
 	server := newServer(t)
-	stays, leaves := startSending(t, server.config(), "orders"), startSending(t, server.config(), "orders")
-	wantEqual(t, "has left", true, leaves.Leave())
+	dead := startSending(t, server.config(), "orders")
 
 	crashAndStart(t, server)
-	for _, replica := range []sending{stays, leaves} {
-		replica.mark()
-		must(t, replica.Keep(t.Context(), true))
-	}
+	must(t, newClient(t, server).ScriptLoad(t.Context(), canaryScript(dead.key+dead.server.RunID)).Err())
 
-	wantEqual(t, "the senders", []string{stays.own.name}, startSending(t, server.config(), "orders").others())
+	wantEqual(t, "doubted", senderOptions.UnknownHeld, startSending(t, server.config(), "orders").redeliver(2*heldBySender))
+}
+
+func TestRedisChangesAListAsItsImitationDoes(t *testing.T) {
+	t.Parallel()
+	const key = "rabbitonce:senders"
+	server := newServer(t)
+	backend, imitation := openStore(t, server.config()).restorer.backend, newListServer(durableRun)
+
+	old, first, second := sender{"+old", 16, 0}, sender{"+a", 2, 1}, sender{"+a", 2, 10}
+	must(t, newClient(t, server).Set(t.Context(), key, "+old 16\n", 0).Err()) // as 0.13.0 writes it
+	imitation.list[old.name] = old
+
+	for _, change := range []sendersChange{
+		{ifListed: first, add: second},
+		{add: first, restore: senderList{unknownSenders: {unknownSenders, 64, 1}, "+ab": {"+ab", 2, 1}}},
+		{ifListed: first, add: second},
+		{ifListed: first, remove: first.name},
+		{ifListed: old, remove: old.name},
+		{remove: unknownSenders},
+		{remove: first.name},
+		{},
+	} {
+		want, err := imitation.changeSenders(t.Context(), key, change)
+		must(t, err)
+		got, err := backend.changeSenders(t.Context(), key, change)
+		must(t, err)
+		wantEqual(t, fmt.Sprint("the list before ", change), fmt.Sprint(want), fmt.Sprint(got))
+	}
 }
 
 func TestAUserWhoIsDeniedTheMarkersWorksWithoutTheList(t *testing.T) {
@@ -201,10 +191,10 @@ func TestAUserWhoIsDeniedTheMarkersWorksWithoutTheList(t *testing.T) {
 	server := newServer(t)
 	store := openStore(t, asDocumentedUser(t, server.config(), server))
 	order(t, newClient(t, server), "ACL SETUSER rabbitonce resetkeys ~rabbitonce:orders*")
-	replica := sending{remembering{store, t}, NewSenders(store, "rabbitonce", "orders", heldBySender, func(int) {}), "orders"}
+	replica := sending{remembering{store, t}, NewSenders(store, "rabbitonce", "orders", senderOptions), "orders"}
 
-	must(t, replica.Keep(t.Context(), true))
+	beat(t, replica.Senders)
 
 	wantEqual(t, "doubted", 0, replica.redeliver(1))
-	wantEqual(t, "has left", true, replica.Leave())
+	wantEqual(t, "is listed", false, replica.IsListed())
 }

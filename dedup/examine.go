@@ -15,6 +15,8 @@ type Server struct {
 	Told         bool   // Redis only: INFO succeeded and filled in the fields below
 	Product      string // such as Redis or Valkey; SQL sets Product and Version while Told is false
 	Version      string
+	RunID        string
+	Uptime       time.Duration
 	Role         string // master, slave, or KeyDB's active-replica
 	Replicas     int    // connected replicas
 	Eviction     string // maxmemory-policy; empty if unknown
@@ -26,9 +28,12 @@ type Server struct {
 	AppendFsync string // appendfsync; empty if unknown, or without an append-only file
 
 	Unlimited bool // maxmemory is known to be 0
-	Volatile  bool // the append-only file is known to be off
-	Managed   bool // the command CONFIG does not exist, as on a managed service
+	Volatile  bool // the append-only file is known to be off, and no provider's log replaces it
+	Managed   bool // the command CONFIG does not exist, as on a managed service or a hardened server
 }
+
+// mayForget reports whether a Redis server has no append-only file, or tells nothing of it.
+func (s Server) mayForget() bool { return s.Volatile || !s.Told && !s.AppendOnly }
 
 // Ping checks that the store is reachable.
 func (s *Store) Ping(ctx context.Context) error { return wrap("ping store", s.backend.ping(ctx)) }

@@ -90,6 +90,18 @@ func (b *redisBackend) examine(ctx context.Context) (servers []Server, err error
 	return servers, err
 }
 
+// describe returns the settings of the server of a key, as far as it tells them.
+func (b *redisBackend) describe(ctx context.Context, key string) (server Server, err error) {
+	node, err := b.primaryForKey(ctx, key)
+	if err == nil {
+		err = node.Ping(ctx).Err() // fails while the server loads its data, when INFO hides its persistence
+	}
+	if err == nil {
+		_ = readSettings(ctx, node, &server) //nolint:errcheck // the permissions for that are optional
+	}
+	return server, withRemedy(err)
+}
+
 // examineServer measures a server's round trip and clock by the fastest of several samples, and adds what INFO says.
 func examineServer(ctx context.Context, node *redis.Client) (Server, error) {
 	const samples = 5 // the first may include connecting
@@ -144,6 +156,8 @@ func (s *Server) parseInfo(info string) {
 		s.Version = fields["redis_version"]
 	}
 
+	s.RunID = fields["run_id"]
+	s.Uptime = time.Duration(fields.number("uptime_in_seconds")) * time.Second
 	s.Role = fields["role"]
 	s.Replicas = int(fields.number("connected_slaves"))
 
@@ -153,7 +167,8 @@ func (s *Server) parseInfo(info string) {
 	s.Unlimited = fields["maxmemory"] == "0" // a provider may leave the field out
 
 	s.AppendOnly = fields["aof_enabled"] == "1"
-	s.Volatile = fields["aof_enabled"] == "0" && fields["loading"] != "1" // it is 0 while the append-only file is loaded
+	isLoading := fields["loading"] == "1" // aof_enabled is 0 while the append-only file is loaded
+	s.Volatile = fields["aof_enabled"] == "0" && !isLoading && !fields.hasProviderLog()
 	s.SavingFailed = fields["aof_last_write_status"] == "err" || fields["rdb_last_bgsave_status"] == "err"
 }
 
@@ -169,6 +184,9 @@ func parseInfoFields(info string) infoFields {
 	}
 	return fields
 }
+
+// hasProviderLog reports whether the server is of a provider that always keeps a transaction log of its own.
+func (f infoFields) hasProviderLog() bool { return strings.HasPrefix(f["os"], "Amazon MemoryDB") }
 
 // number returns a field as an integer, or 0 if the field is missing or is not a number.
 func (f infoFields) number(name string) int64 {

@@ -20,7 +20,7 @@ func product() string {
 }
 
 func TestExamine(t *testing.T) {
-	times := cmpopts.IgnoreFields(Server{}, "RoundTrip", "Ahead", "UsedMemory", "Version")
+	times := cmpopts.IgnoreFields(Server{}, "RoundTrip", "Ahead", "UsedMemory", "Version", "RunID", "Uptime")
 	for name, c := range map[string]struct {
 		args []string
 		want Server
@@ -55,7 +55,7 @@ func TestExamine(t *testing.T) {
 func TestExamineWithFewPermissions(t *testing.T) {
 	ctx := context.Background()
 	server := newServer(t)
-	must(t, newClient(t, server).Do(ctx, documentedUser(t)...).Err())
+	must(t, newClient(t, server).Do(ctx, append(documentedUser(t), "-info")...).Err())
 	cfg := server.config()
 	cfg.RedisUsername, cfg.RedisPassword = "rabbitonce", "secret"
 	if got := examined(t, cfg)[0]; got.Told || got.Version != "" {

@@ -16,7 +16,8 @@ import (
 //     signal is ignored.
 //  3. Drain: /readyz fails, consumers stop, deliveries that are not in flight are requeued, and requests in flight
 //     finish. Jobs are not waited for: they can report to the next process. Probes of the services and readings of
-//     policies end. pipeline/delivery/interrupted.go has the details for one delivery.
+//     policies end. If Redis is away, the drain waits a while for it (pipeline/replicas/senders.go).
+//     pipeline/delivery/interrupted.go has the details for one delivery.
 //  4. Abort: shortly before SHUTDOWN_GRACE is over, the remaining requests are cut off and their outcome is recorded as
 //     unknown.
 //  5. The connections of the queues, the dead-letter publisher and the tables close, and the last spans are exported.

@@ -51,7 +51,8 @@ func adviseServer(subject findingSubject, server dedup.Server, cfg dedup.Config)
 
 	if !server.Told { // the server did not answer INFO
 		return append(findings, subject.info(
-			"cannot read version, role, persistence and memory without the +info permission (optional), so evictions go unnoticed"))
+			"cannot read version, role, persistence and memory without the +info permission, so evictions go unnoticed, "+
+				"and a restart of Redis can make needless dead letters"))
 	}
 
 	if server.Role == "slave" || server.Role == "replica" { // Dragonfly reports the latter

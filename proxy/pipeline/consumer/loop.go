@@ -66,11 +66,12 @@ type Hold struct {
 
 // Loop opens one session after another, whenever work can be done.
 type Loop struct {
-	Pause   *flow.Pause
-	Guard   *policy.Guard
-	Service *flow.Gate
-	Limiter *flow.Limiter
-	Holds   []Hold
+	Pause    *flow.Pause
+	Guard    *policy.Guard
+	Service  *flow.Gate
+	Limiter  *flow.Limiter
+	Holds    []Hold
+	MayDoubt func() bool // asks the store, at most once for each session: see [session.Session]
 }
 
 // Run consumes queue until drainCtx ends and the last session has settled its deliveries. The end of abortCtx cuts
@@ -106,6 +107,7 @@ func (l *Loop) runUntilPaused(abortCtx, drainCtx context.Context, queue Queue, d
 			if opened.Ordered {
 				sessionCtx = drainCtx // an ordered session outlasts pauses
 			}
+			opened.MayDoubt = sync.OnceValue(l.MayDoubt)
 			err = runSession(abortCtx, sessionCtx, queue, opened)
 			handled = opened.Handled
 		}

@@ -1,40 +1,48 @@
-//go:build servers
-
 package delivery
 
 import (
 	"context"
 	"testing"
 
-	"rabbitonce/dedup"
-	"rabbitonce/dedup/secure"
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/config"
+	"rabbitonce/proxy/flow"
 	"rabbitonce/proxy/pipeline/message"
+	"rabbitonce/proxy/test/kit/configtest"
 	"rabbitonce/proxy/test/kit/must"
-	"rabbitonce/proxy/test/kit/testkit"
 )
 
-// Catches: an expired message that is sent after a shutdown, because its copy has lost the expiration.
-func TestAShutdownWithoutRedisCopiesNoMessageThatMayExpire(t *testing.T) {
-	redis, err := testkit.StartRedis(t.Context(), testkit.RedisOptions{})
-	must.Succeed(t, err)
-	t.Cleanup(func() { must.Succeed(t, redis.Close()) })
+func endedBy(t *testing.T, cause error) context.Context {
+	ctx, end := context.WithCancelCause(t.Context())
+	end(cause)
+	return ctx
+}
 
-	store, err := dedup.New(dedup.Config{Store: dedup.StoreRedis, RedisURL: secure.Secret(redis.URL)})
-	must.Succeed(t, err)
-	t.Cleanup(func() { must.Succeed(t, store.Close()) })
+// Catches: a copy that loses a true flag, a position or an expiry.
+func TestOnlyAPlainUnsentDeliveryIsCopiedAgainstDoubt(t *testing.T) {
+	ordered := configtest.Load(t, configtest.Env("ORDERING=queue", "FORWARD_ON_UNKNOWN=retry")).Queues[0]
 
-	d := &Deliverer{Cfg: &config.Queue{}, Senders: dedup.NewSenders(store, "rabbitonce", "orders", 16, func(int) {})}
-	must.Succeed(t, d.Senders.Keep(t.Context(), true))
-	must.Succeed(t, redis.Kill())
+	for name, c := range map[string]struct {
+		cause    error
+		change   func(*Deliverer, *message.Message)
+		isCopied bool
+	}{
+		"a stop":          {message.ErrDraining, nil, true},
+		"a pause":         {flow.ErrPaused, nil, true},
+		"an outage":       {message.ErrServiceDown, nil, true},
+		"a lost session":  {session.ErrEnded, nil, false},
+		"a flagged one":   {message.ErrDraining, func(_ *Deliverer, m *message.Message) { m.Redelivered = true }, false},
+		"one in doubt":    {message.ErrDraining, func(_ *Deliverer, m *message.Message) { m.InDoubt = true }, false},
+		"an expiring one": {message.ErrDraining, func(_ *Deliverer, m *message.Message) { m.Expiry = message.ExpiryAllowed }, false},
+		"an ordered one":  {message.ErrDraining, func(d *Deliverer, _ *message.Message) { d.Cfg = &ordered }, false},
+	} {
+		d := &Deliverer{Cfg: &config.Queue{}}
+		m := &message.Message{Delivery: &broker.Delivery{}, Session: &session.Session{MayDoubt: func() bool { return true }}}
+		if c.change != nil {
+			c.change(d, m)
+		}
 
-	drainCtx, drain := context.WithCancelCause(t.Context())
-	drain(message.ErrDraining)
-	isCopied := func(expiry message.Expiry) bool {
-		return d.wouldRaiseDoubt(drainCtx, &message.Message{Delivery: &broker.Delivery{}, Expiry: expiry})
+		must.Equal(t, name, c.isCopied, d.wouldRaiseDoubt(endedBy(t, c.cause), m))
 	}
-
-	must.Equal(t, "a message without a TTL is copied", true, isCopied(message.ExpiryNone))
-	must.Equal(t, "a message that may expire is copied", false, isCopied(message.ExpiryAllowed))
 }

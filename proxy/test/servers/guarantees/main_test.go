@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 	}
 	goleak.VerifyTestMain(shared.Around(m, testkit.ServersOptions{
 		Broker: testkit.BrokerOptions{Args: []string{"-rabbit quorum_tick_interval 5000"}}, // the broker's default
-		Redis:  testkit.RedisOptions{Volatile: true},
+		Redis:  testkit.RedisOptions{Args: testkit.SyncsEverySecond()},
 		Race:   testkit.RaceEnabled, After: func() error { return fixture.CheckLeftovers(shared) },
 	}))
 }

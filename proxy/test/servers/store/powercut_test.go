@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/test/kit/fixture"
@@ -27,7 +28,11 @@ type host struct {
 }
 
 func newHost(t *testing.T, broker *testkit.Broker, settings fixture.Env) *host {
-	redis := fixture.New(t).StartRedis(testkit.RedisOptions{Args: testkit.SyncsEverySecond()})
+	return newHostWith(t, broker, testkit.RedisOptions{Args: testkit.SyncsEverySecond()}, settings)
+}
+
+func newHostWith(t *testing.T, broker *testkit.Broker, options testkit.RedisOptions, settings fixture.Env) *host {
+	redis := fixture.New(t).StartRedis(options)
 	d := fixture.NewDeploymentOn(t, broker, redis, nil)
 	d.RedeclareAs("quorum")
 
@@ -67,6 +72,15 @@ func (h *host) stopOnceUnlisted(r *fixture.Replica) {
 	h.Must(h.redis.Stop(h.Ctx))
 	h.Must(r.Term())
 	r.Exits(0)
+	h.Must(h.redis.Start(h.Ctx))
+}
+
+// restartRedisDuringStop stops Redis before the replica, and starts it again while the replica waits for that.
+func (h *host) restartRedisDuringStop(r *fixture.Replica) {
+	h.Must(h.redis.Stop(h.Ctx))
+	h.Must(r.Term())
+	r.WaitLog("draining")
+	h.Outage(2 * time.Second)
 	h.Must(h.redis.Start(h.Ctx))
 }
 
@@ -262,11 +276,12 @@ func TestRestartsAloneRaiseNoDoubt(t *testing.T) {
 			h.Start()
 			return nil
 		},
-		"Redis stops first, after the service": func(h *host, r *fixture.Replica, inFlight []string) []string {
+		"Redis restarts during the stop, after the service": func(h *host, r *fixture.Replica, inFlight []string) []string {
 			h.Service.Stop()
 			h.Release()
 			h.WaitUnconsumed(backlog - len(inFlight)) // the claims of the others are released by then
-			h.stopOnceUnlisted(r)
+			h.restartRedisDuringStop(r)
+			r.Exits(0)
 			h.Must(h.Service.Start())
 			h.Start()
 			return inFlight

@@ -78,9 +78,12 @@ func redisWithUser(d *fixture.Deployment, options testkit.RedisOptions) *testkit
 
 // oneShard starts a cluster whose only node serves all slots.
 func oneShard(d *fixture.Deployment) *testkit.Redis {
+	return withAllSlots(d, redisWithUser(d, testkit.RedisOptions{Cluster: true}))
+}
+
+func withAllSlots(d *fixture.Deployment, node *testkit.Redis) *testkit.Redis {
 	const slots, perCommand = 16384, 4096
 
-	node := redisWithUser(d, testkit.RedisOptions{Cluster: true})
 	for first := 0; first < slots; first += perCommand {
 		command := []string{"CLUSTER ADDSLOTS"}
 		for i := range perCommand {
