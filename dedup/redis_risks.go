@@ -24,7 +24,8 @@ func (s Server) Risks() (risks []claimtable.Warning) {
 	if s.Volatile {
 		remedy := s.HowToSet("appendonly", "yes")
 		if s.Managed {
-			remedy = "turn on your provider's persistence; if it has none, use DEDUP_STORE=sql, " +
+			remedy = "on your own server, follow " + manualAddress + "docs/5-reference/stores.md#persistence-and-failover; " +
+				"otherwise turn on your provider's persistence; if it has none, use DEDUP_STORE=sql, " +
 				"or replicas with DEDUP_WAIT_REPLICAS (" + manualAddress + "docs/5-reference/stores.md#managed-redis)"
 		}
 		risks = append(risks, claimtable.Warning{
@@ -44,9 +45,9 @@ func (s Server) Risks() (risks []claimtable.Warning) {
 }
 
 // CertainRisks returns those of Risks against which nothing else can protect. Without persistence, records may survive
-// in the replicas of DEDUP_WAIT_REPLICAS, or in a log that a provider keeps unseen.
+// in the replicas of DEDUP_WAIT_REPLICAS.
 func (s Server) CertainRisks(waitReplicas int) []claimtable.Warning {
-	s.Volatile = s.Volatile && waitReplicas == 0 && !s.Managed
+	s.Volatile = s.Volatile && waitReplicas == 0
 	s.Role = "" // an active replica is harmless if all replicas of rabbitonce use the same node
 	return s.Risks()
 }

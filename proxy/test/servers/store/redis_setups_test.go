@@ -179,7 +179,7 @@ func TestARedisThatForgetsIsANotice(t *testing.T) {
 		"no persistence":         {testkit.RedisOptions{Volatile: true}, nil, true},
 		"eviction at a provider": {testkit.RedisOptions{Volatile: true, Args: append(evicts, managed...)}, nil, true},
 		"an inbox":               {testkit.RedisOptions{Volatile: true, Args: evicts}, fixture.RetryPolicy, false},
-		"a provider's own log":   {testkit.RedisOptions{Volatile: true, Args: managed}, nil, false},
+		"CONFIG is turned off":   {testkit.RedisOptions{Volatile: true, Args: managed}, nil, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
