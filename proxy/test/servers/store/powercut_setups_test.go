@@ -200,7 +200,7 @@ var ordinaryDays = map[string]ordinaryDay{
 
 		r := h.Start()
 		h.Answered(h.PublishOrders(1)...)
-		h.HoldRequests(1)
+		h.fillPrefetch()
 		h.deploy(r)
 		return 0
 	},
@@ -232,11 +232,21 @@ var ordinaryDays = map[string]ordinaryDay{
 	},
 }
 
-// startBusy starts a replica, and returns once it holds all that it can.
 func (h *host) startBusy() *fixture.Replica {
 	h.start(1)
-	h.HoldRequests(1)
+	h.fillPrefetch()
 	return h.replicas[0]
+}
+
+// fillPrefetch returns once the only replica holds all that it can. A quorum queue flags a message that is on its way at a stop.
+func (h *host) fillPrefetch() {
+	before := len(h.Orders)
+	h.HoldRequests(1)
+
+	h.Until("the prefetch is full", func() (bool, error) {
+		ready, _, err := h.Client.Depth(h.Queue)
+		return ready == len(h.Orders)-before-defaultPrefetch, err
+	})
 }
 
 func (h *host) letMessagesExpire() {
