@@ -63,7 +63,7 @@ func (p *post) noteStop(step step, status int, failure error) {
 
 // noteStatus replaces the evidence by an answer with this status. It does not judge.
 func (p *post) noteStatus(status int) {
-	p.seen = evidence{config: &p.client.config, request: p.request, step: answered, listing: p.client.outcomes.listing(status)}
+	p.seen = evidence{config: &p.client.config, request: p.request, step: answered}
 	p.seen.Status = status
 }
 
@@ -72,6 +72,7 @@ func (p *post) noteAnswer(status int, header http.Header, start []byte) {
 	p.noteStatus(status)
 	seen := &p.seen
 
+	seen.listing = seen.config.listingOf(status)
 	seen.action = parseAction(header)
 	seen.Requested = seen.action.outcome
 	seen.hasRetryAfter = header.Get("Retry-After") != ""

@@ -124,7 +124,9 @@ func believed(applies func(*evidence) bool) doubt { return doubt{applies: applie
 
 // judge sets Outcome, Why, Err and RetryAfter by what has been seen so far. It is called again when more is known.
 func (e *evidence) judge() {
-	e.judgeAs(&meanings[firstMeaning(e)])
+	stated := firstMeaning(e)
+	e.state(verdict{outcome: stated.outcome(e), why: stated.why})
+	e.Err = joinProblems(stated.problem, e.failure)
 
 	if doubted := firstDoubt(e); doubted != nil {
 		e.Outcome = Unknown
@@ -139,22 +141,19 @@ func (e *evidence) judge() {
 	}
 }
 
-// judgeAs applies a meaning, and no doubt. That is enough for a success that shows nothing but its status.
-func (e *evidence) judgeAs(row *meaning) {
-	e.stated = row.outcome(e)
-
-	e.Outcome = e.stated
-	e.Why = row.why
-	e.Err = joinProblems(row.problem, e.failure)
+// state applies a meaning, and no doubt. That is enough for a success that shows nothing but its status.
+func (e *evidence) state(v verdict) {
+	e.stated = v.outcome
+	e.Outcome = v.outcome
+	e.Why = v.why
 }
 
-// firstMeaning returns the index of the row that applies.
-func firstMeaning(e *evidence) int {
+func firstMeaning(e *evidence) *meaning {
 	i := 0
 	for !meanings[i].applies(e) { // the last row always applies
 		i++
 	}
-	return i
+	return &meanings[i]
 }
 
 // firstDoubt returns nil if the stated outcome stands.

@@ -68,10 +68,6 @@ func TestListing500AsAFailureChangesNoOtherStatus(t *testing.T) {
 // classify returns the outcome and the delay of a prompt answer without a body.
 func classify(config *Config, status int, header http.Header) (Outcome, time.Duration) {
 	p := &post{client: &Client{config: *config}, request: &Request{}}
-	if lowestStatus <= status && status <= highestStatus {
-		p.client.outcomes.listings[status-lowestStatus] = config.listingOf(status)
-	}
-
 	p.noteAnswer(status, header, nil)
 	return p.seen.Outcome, p.seen.RetryAfter
 }

@@ -1,51 +1,38 @@
 package forward
 
 // OutcomeOf returns what a status means under these settings, if the rest of its answer says nothing.
-func (c *Config) OutcomeOf(status int) Outcome {
-	bare := c.bareStatus(status)
-	return meanings[firstMeaning(&bare)].outcome(&bare)
+func (c *Config) OutcomeOf(status int) Outcome { return c.judgeStatus(status, new(evidence)).outcome }
+
+// verdict is what the rules make of a status alone.
+type verdict struct {
+	outcome Outcome
+	why     Why
 }
 
-// bareStatus returns the evidence of an answer that has only a status.
-func (c *Config) bareStatus(status int) evidence {
-	return evidence{Result: Result{Status: status}, config: c, step: answered, listing: c.listingOf(status)}
+// judgeStatus overwrites bare with an answer that has only a status.
+func (c *Config) judgeStatus(status int, bare *evidence) verdict {
+	*bare = evidence{Result: Result{Status: status}, config: c, step: answered, listing: c.listingOf(status)}
+
+	row := firstMeaning(bare)
+	return verdict{outcome: row.outcome(bare), why: row.why}
 }
 
-// statusTable saves each request the search through the lists, and an ordinary success that through the rules.
-type statusTable struct {
-	outcomes [statusCount]Outcome
-	listings [statusCount]listing
-	rows     [statusCount]uint8 // in meanings
-}
+// statusTable saves an ordinary success the way through the rules.
+type statusTable [statusCount]verdict
 
-func (c *Config) outcomes() statusTable {
-	var table statusTable
-	var bare evidence
-
-	for status := lowestStatus; status <= highestStatus; status++ {
-		bare = c.bareStatus(status)
-		row := firstMeaning(&bare)
-
-		table.rows[status-lowestStatus] = uint8(row)
-		table.outcomes[status-lowestStatus] = meanings[row].outcome(&bare)
-		table.listings[status-lowestStatus] = bare.listing
+func (c *Config) outcomes() (table statusTable) {
+	bare := new(evidence)
+	for i := range table {
+		table[i] = c.judgeStatus(lowestStatus+i, bare)
 	}
 	return table
 }
 
-func (t *statusTable) outcome(status int) Outcome {
+func (t *statusTable) verdict(status int) verdict {
 	if status < lowestStatus || status > highestStatus {
-		return Unknown
+		return verdict{outcome: Unknown, why: WhyStatus}
 	}
-	return t.outcomes[status-lowestStatus]
+	return t[status-lowestStatus]
 }
 
-// meaning returns the row that decides an answer with nothing but this status, which must be in the table.
-func (t *statusTable) meaning(status int) *meaning { return &meanings[t.rows[status-lowestStatus]] }
-
-func (t *statusTable) listing(status int) listing {
-	if status < lowestStatus || status > highestStatus {
-		return listing{}
-	}
-	return t.listings[status-lowestStatus]
-}
+func (t *statusTable) outcome(status int) Outcome { return t.verdict(status).outcome }
