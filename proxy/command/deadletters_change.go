@@ -294,6 +294,9 @@ func (b *bulkAction) reviewRest(ctx context.Context, c *deadLetterCall, selected
 		c.printNote(fmt.Sprintf("The list has %s. Of the dead letters' values, found: %d, missing: %d",
 			output.Plural(list.Values, "value"), len(list.Found), list.Rest))
 		c.printWarning("if the list is cut off, or an export has changed its values, the retry repeats work")
+		if len(list.Found) == 0 {
+			c.printWarning("none is found: unless done has just removed those, the export may have failed, or have the wrong column")
+		}
 	}
 
 	if b.yes {

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 
 	"rabbitonce/proxy/deadletters"
 	"rabbitonce/proxy/deadletters/letter"
@@ -253,8 +254,7 @@ func (o *editOptions) offerToDiscard(ctx context.Context, c *deadLetterCall, twi
 		texts = append(texts, name.String())
 	}
 
-	question := fmt.Sprintf("Are the other %d the same message? Discard them?", len(names))
-	if o.yes || c.json || c.confirm(ctx, question) != nil {
+	if o.yes || c.json || !c.confirmsDiscard(ctx, len(names)) {
 		c.printNote("If they are the same message, discard them now, because edit will not warn of this one again: " +
 			c.commandFor("discard", "--name", letter.JoinList(texts)))
 		return nil
@@ -270,6 +270,19 @@ func (o *editOptions) offerToDiscard(ctx context.Context, c *deadLetterCall, twi
 		c.printf("%s\n", note)
 	}
 	return err
+}
+
+// confirmsDiscard asks for a word, so that a script that pipes "y" into the command loses no order.
+func (c *deadLetterCall) confirmsDiscard(ctx context.Context, count int) bool {
+	ctx, stop := c.untilSignal(ctx)
+	defer stop()
+
+	_, _ = fmt.Fprintf(c.stderr, "If the other %d are the same message, type discard. Otherwise press Enter: ", count)
+	line, err := readLine(ctx, c.typedAnswers())
+	if err != nil {
+		c.printNote("") // ends the line of the question
+	}
+	return strings.EqualFold(strings.TrimSpace(line), "discard")
 }
 
 // readInput reads a whole file, or standard input for the path "-".

@@ -47,6 +47,7 @@ func printValues(ctx context.Context, c *deadLetterCall, asSQL bool) error {
 		return output.Usagef("no dead letter has a usable value at %s. %s", c.selector.By, describePlaces(question.Places))
 	}
 
+	question.Round.AsLines = !asSQL
 	if asSQL {
 		c.printf("%s\n", letter.SQLList(question.Values))
 	} else {
@@ -114,6 +115,14 @@ func (c *deadLetterCall) stepsAfterList(question *deadletters.Question, scan dea
 		"Select only that same value, and save the result as "+answerFile+".",
 		failure.LookOutsideTheDatabase,
 		"Then: "+c.doneCommand(question.Until, &question.Round, answerFile))
+}
+
+// listCommand returns the command that lists the values again, in the form that the operator's query takes.
+func (c *deadLetterCall) listCommand(until time.Time, round *letter.Round) string {
+	if round.AsLines {
+		return c.stepCommand("list", until, round, "--values")
+	}
+	return c.stepCommand("list", until, round, "--sql")
 }
 
 // doneCommand returns the command that settles the dead letters in answerFile.
@@ -194,11 +203,11 @@ func (c *deadLetterCall) stepAfterDone(selected deadletters.Selection, result de
 		return nil
 	default:
 		next := list.NextRound(*round, selected, result)
-		return []string{"A result can lack rows, so ask again for the rest: " + c.stepCommand("list", until, &next, "--sql")}
+		return []string{"A result can lack rows, so ask again for the rest: " + c.listCommand(until, &next)}
 	}
 }
 
-// addStepAfterRefusal adds the next step to the error of a retry that has come too early.
+// addStepAfterRefusal adds the next step to the error of a step that has come too early.
 func (c *deadLetterCall) addStepAfterRefusal(err error) error {
 	round, until := c.selector.Round, c.selector.Until
 
@@ -207,7 +216,7 @@ func (c *deadLetterCall) addStepAfterRefusal(err error) error {
 		path := c.list.except
 		return fmt.Errorf("%w. %s%s", err, withSameInput(path, "Settle those first"), c.doneCommand(until, round, path))
 	case errors.Is(err, deadletters.ErrOutdated):
-		return fmt.Errorf("%w. Ask again: %s", err, c.stepCommand("list", until, round, "--sql"))
+		return fmt.Errorf("%w. Ask again: %s", err, c.listCommand(until, round))
 	default:
 		return err
 	}

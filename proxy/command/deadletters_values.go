@@ -6,6 +6,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"io"
 	"strings"
 
 	"rabbitonce/proxy/deadletters"
@@ -115,12 +116,17 @@ func (c *deadLetterCall) printUnmatched(report *deadletters.ListReport) {
 // confirm asks the operator. If standard input has supplied the list, it asks on the terminal.
 func (c *deadLetterCall) confirm(ctx context.Context, question string) error {
 	if c.list.path() != "-" || !c.host.HasTerminal() {
-		if c.answers == nil {
-			c.answers = bufio.NewReader(c.host.Stdin())
-		}
-		return c.confirmFrom(ctx, c.answers, question)
+		return c.confirmFrom(ctx, c.typedAnswers(), question)
 	}
 	return c.confirmOnTerminal(ctx, question)
+}
+
+// typedAnswers returns standard input, with one buffer for all questions.
+func (c *deadLetterCall) typedAnswers() io.Reader {
+	if c.answers == nil {
+		c.answers = bufio.NewReader(c.host.Stdin())
+	}
+	return c.answers
 }
 
 // confirmOnTerminal asks even if standard input is a pipe. The host must have a terminal.

@@ -30,7 +30,7 @@ type Imported struct {
 
 // Import adds the dead letters of an export to the dead-letter queue. It skips those that are already there, so it can
 // be repeated. At an invalid line it returns a UsageError; the lines before that are imported.
-// It returns a StillDoneError if an unknown outcome of the export is marked as done.
+// It returns a StillDoneError if a dead letter of the export is marked as done.
 func (q *Queue) Import(ctx context.Context, from io.Reader, onProgress ProgressFunc) (Imported, error) {
 	records := q.openRecords()
 	defer records.close()

@@ -40,8 +40,7 @@ func (e StillDoneError) Unwrap() error { return output.RefusedError{Text: e.Erro
 
 // successCheck looks for the StillDone among the dead letters of an import.
 type successCheck struct {
-	records   recordStore
-	anyReason bool // otherwise it checks only unknown outcomes
+	records recordStore
 
 	waiting []uncheckedRecord
 	found   []StillDone
@@ -55,7 +54,7 @@ type uncheckedRecord struct {
 }
 
 func (c *successCheck) add(ctx context.Context, dead republish.DeadLetter) {
-	mayBeMarked := dead.ID != "" && (c.anyReason || letter.HasReason(dead, dedup.ReasonUnknownOutcome))
+	mayBeMarked := dead.ID != "" && !letter.HasReason(dead, dedup.ReasonConflict) // any other reason can follow an unknown outcome
 	if !mayBeMarked || errors.Is(c.records.err, errMemoryStore) {
 		return
 	}

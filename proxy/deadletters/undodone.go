@@ -93,7 +93,7 @@ func (q *Queue) UndoDone(ctx context.Context, backup io.ReadSeeker, recorded Per
 		return Imported{Forgotten: forgotten}, fmt.Errorf("read the backup again: %w", err)
 	}
 
-	result, err := q.importAndCheck(ctx, backup, &successCheck{records: records, anyReason: true}, onProgress)
+	result, err := q.importAndCheck(ctx, backup, &successCheck{records: records}, onProgress)
 	result.Forgotten = forgotten
 	return result, err
 }

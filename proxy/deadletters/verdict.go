@@ -21,14 +21,19 @@ const (
 	VerdictNone                    // retry the dead letters that were asked for
 	VerdictFound                   // mark the found ones as done, and ask for the rest
 	VerdictOutdated                // the same, because the dead letters are no longer those that were asked for
+	VerdictUnclear                 // change nothing: a row without a dead letter may be damaged, or belong to one that has gone
 	VerdictDamaged                 // change nothing
 )
 
 // judge returns the verdict on a list. asked has the round's values as the queue has them now, and found those of them that
 // the list has, exactly or nearly. foreign has the rows that belong to no dead letter.
 func judge(round letter.Round, list *letter.Values, asked, found, foreign []string) Verdict {
+	isOutdated := round.Checksum != letter.Checksum(asked...)
+
 	switch {
-	case round.Checksum != letter.Checksum(asked...):
+	case isOutdated && len(foreign) > 0:
+		return VerdictUnclear
+	case isOutdated:
 		return VerdictOutdated
 	case len(found) == 0 && list.SaysNone(asked):
 		return VerdictNone
@@ -39,10 +44,10 @@ func judge(round letter.Round, list *letter.Values, asked, found, foreign []stri
 	}
 }
 
-// The refusals of a retry in the guided steps.
+// The refusals of the guided steps.
 var (
 	ErrFoundMore error = output.RefusedError{Text: "nothing was retried, because the query has found more"}
-	ErrOutdated  error = output.RefusedError{Text: "nothing was retried, because the dead letters have changed since they were listed"}
+	ErrOutdated  error = output.RefusedError{Text: "nothing was changed, because the dead letters have changed since they were listed"}
 )
 
 // DamagedListError refuses a result with VerdictDamaged.
@@ -58,7 +63,7 @@ func (e DamagedListError) Error() string {
 
 	return "nothing was changed, because the result has lines that are no dead letter's value, such as " + strings.Join(quoted, ", ") +
 		". Query only the listed values, and export their column as text, one value a line, without a spreadsheet. " +
-		"If your database spells a value differently, correct its line. Then try again"
+		"If your database spells a value differently, correct its line. If the query has found no rows, give an empty file. Then try again"
 }
 
 // Unwrap makes it a RefusedError.
@@ -71,7 +76,7 @@ func (r *ListReport) refusal(ofRetry bool) error {
 		return DamagedListError{Rows: r.damaged}
 	case ofRetry && r.Verdict == VerdictFound:
 		return ErrFoundMore
-	case ofRetry && r.Verdict == VerdictOutdated:
+	case r.Verdict == VerdictUnclear, ofRetry && r.Verdict == VerdictOutdated:
 		return ErrOutdated
 	default:
 		return nil

@@ -10,12 +10,13 @@ import (
 	"strings"
 )
 
-var validRound = regexp.MustCompile(`^[0-9a-f]{8}(\.[0-9a-f]{8})*$`)
+var validRound = regexp.MustCompile(`^[0-9a-f]{8}(\.[0-9a-f]{8})*(-lines)?$`)
 
 // Round stands for one query of the guided steps, which settle many unknown outcomes. Its text leads from one command to the
 // next. The zero value precedes the first query.
 type Round struct {
 	Checksum string // of the values that the query asks for
+	AsLines  bool   // the query takes one value a line, and would find nothing in a list for SQL
 
 	// omitted has the checksums of values that an earlier query has found, but whose dead letters stay. A collision only
 	// leaves out one more dead letter.
@@ -28,8 +29,9 @@ func ParseRound(text string) (*Round, error) {
 		return nil, errors.New("give it as list or done has printed it")
 	}
 
+	text, asLines := strings.CutSuffix(text, "-lines")
 	parts := strings.Split(text, ".")
-	round := &Round{Checksum: parts[0], omitted: map[string]bool{}}
+	round := &Round{Checksum: parts[0], AsLines: asLines, omitted: map[string]bool{}}
 	for _, part := range parts[1:] {
 		round.omitted[part] = true
 	}
@@ -37,7 +39,11 @@ func ParseRound(text string) (*Round, error) {
 }
 
 func (r Round) String() string {
-	return strings.Join(append([]string{r.Checksum}, slices.Sorted(maps.Keys(r.omitted))...), ".")
+	text := strings.Join(append([]string{r.Checksum}, slices.Sorted(maps.Keys(r.omitted))...), ".")
+	if r.AsLines {
+		text += "-lines"
+	}
+	return text
 }
 
 // Omits reports whether an earlier query has found a value. No later one asks for it, so it must not be retried.

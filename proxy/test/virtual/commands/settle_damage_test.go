@@ -114,7 +114,7 @@ func TestLaterQueriesOmitWhatEveryEarlierOneHasFound(t *testing.T) {
 		firstInUpperCase := func(rows []string) string { return strings.ToUpper(exports.Psql(rows[:min(len(rows), 1)])) }
 
 		var asked []string
-		for _, result := range s.followSteps(s.run(listValues), firstInUpperCase) {
+		for _, result := range s.followSteps(s.run(strings.Replace(listValues, "--values", "--sql", 1)), firstInUpperCase)[1:] {
 			if strings.HasPrefix(result.Stdout, "'") {
 				asked = append(asked, strings.TrimSpace(result.Stdout))
 			}
@@ -222,5 +222,55 @@ func TestAnImportAcceptsASuccessThatTheServiceHasAnswered(t *testing.T) {
 		s.wantRows("K-1")
 
 		s.Want("the exit code", s.answer(strings.TrimSpace(export), "dead-letters import orders -").Code, 0)
+	})
+}
+
+func TestAChangedQueueDoesNotHideADamagedValue(t *testing.T) {
+	withShop(t, func(s *shop) {
+		numbers := []string{"4000000000000009", "4000000000000010", "4000000000000011", "4000000000000025"}
+		s.leaveUnknown(numbers, numbers[0], numbers[2], numbers[3])
+
+		listed := s.run(listValues)
+		s.save("4000000000000000\n4000000000000010\n4000000000000020\n")
+		s.run("dead-letters done orders --yes --id m/" + numbers[3])
+
+		refused := s.settle(listed)
+		s.WantText("the refusal", refused.Stderr, "nothing was changed")
+
+		s.followSteps(s.follow(refused, "Ask again:"), exports.Psql)
+
+		s.wantRows(numbers...)
+		s.wantWaiting()
+	})
+}
+
+func TestEachRoundListsTheValuesInTheFirstOnesForm(t *testing.T) {
+	for option, want := range map[string]string{"--values": "K-2\nK-3\n", "--sql": "'K-2','K-3'\n"} {
+		t.Run(option, func(t *testing.T) {
+			withShop(t, func(s *shop) {
+				s.leaveUnknown([]string{"K-1", "K-2", "K-3"}, "K-1")
+
+				listed := s.run(strings.Replace(listValues, "--values", option, 1))
+				s.save("K-1\n")
+				s.Want("the values", s.follow(s.settle(listed), askAgain).Stdout, want)
+			})
+		})
+	}
+}
+
+func TestAPlainImportNoticesAWrongDoneOfARejection(t *testing.T) {
+	withShop(t, func(s *shop) {
+		s.leaveUnknown([]string{"K-1"})
+		s.Handle(world.Always(world.Reply{Status: 422}))
+		s.run("dead-letters retry orders --id m/K-1")
+		s.wait(2 * time.Minute)
+		s.Handle(s.serve)
+
+		done := s.run("dead-letters done orders --all --yes")
+		plainImport, _, _ := strings.Cut(s.suggestion(done, "To undo:"), " --undo-done")
+
+		imported := s.run(plainImport)
+		s.Want("the exit code", imported.Code, 1)
+		s.WantText("the remedy", imported.Stderr, "--undo-done")
 	})
 }

@@ -429,14 +429,14 @@ func TestANewIDForOneOfTwoEqualBodiesNeedsAConfirmation(t *testing.T) {
 		s.Want("the exit code for a body of its own", s.run("dead-letters edit orders --keep-body "+names[1]).Code, 0)
 		s.wantRows("once")
 
-		s.answer("y\ny", "dead-letters edit orders --keep-body "+names[0])
+		s.answer("y\ndiscard", "dead-letters edit orders --keep-body "+names[0])
 		s.wantRows("once", "twice")
 		s.wantWaiting()
 	})
 }
 
 func TestTheTwinsOfAMessageWithoutAnIDStayUnlessTheOperatorDiscardsThem(t *testing.T) {
-	for input, option := range map[string]string{"y\nn": "", "y": "", "y\ny": "--yes"} {
+	for input, option := range map[string]string{"y\ny": "", "y": "", "y\ndiscard": "--yes"} {
 		t.Run(input, func(t *testing.T) {
 			withShop(t, func(s *shop) {
 				s.publish(orderMessage("", "thrice"), orderMessage("", "thrice"), orderMessage("", "thrice"))
