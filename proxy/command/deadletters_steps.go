@@ -198,7 +198,10 @@ func (c *deadLetterCall) stepAfterDone(selected deadletters.Selection, result de
 	list := c.scan.List
 	switch {
 	case list.Verdict == deadletters.VerdictNone:
-		return []string{withSameInput(c.list.ids, "To retry them") + c.retryCommand(until, round, c.list.ids)}
+		return []string{
+			"The result has no rows. If the query has run without an error, the work of all listed dead letters is missing.",
+			withSameInput(c.list.ids, "To retry them") + c.retryCommand(until, round, c.list.ids),
+		}
 	case list.Rest == 0:
 		return nil
 	default:

@@ -32,7 +32,8 @@ type StillDoneError struct {
 
 func (e StillDoneError) Error() string {
 	return "the store still has a success without a recorded status for " + output.Plural(e.Count, "imported dead letter") +
-		", so a retry would send nothing. If a search, a job's report or a correct done has recorded it, discard the dead letter"
+		", so a retry would send nothing, and lists show the work as done. " +
+		"If a search, a job's report or a correct done has recorded it, discard the dead letter"
 }
 
 // Unwrap makes it a RefusedError.
