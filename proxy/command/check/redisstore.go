@@ -50,9 +50,9 @@ func adviseServer(subject findingSubject, server dedup.Server, cfg dedup.Config)
 	}
 
 	if !server.Told { // the server did not answer INFO
-		return append(findings, subject.info(
-			"cannot read version, role, persistence and memory without the +info permission, so evictions go unnoticed, "+
-				"and a restart of Redis can make needless dead letters"))
+		return append(findings, subject.warn(
+			"the server refuses INFO, so evictions go unnoticed, and an upgrade or a restart of Redis can make needless dead letters",
+			"grant the Redis user +info. If a proxy refuses it, point REDIS_URL at Redis itself"))
 	}
 
 	if server.Role == "slave" || server.Role == "replica" { // Dragonfly reports the latter

@@ -60,7 +60,7 @@ func TestAdviseServer(t *testing.T) {
 		"clock a bit off": {func(s *dedup.Server) { s.Ahead = 1234 * time.Millisecond }, 0, []level{levelOK}, "clock 1.2s ahead"},
 		"clock behind":    {func(s *dedup.Server) { s.Ahead = -2 * time.Minute }, 0, []level{levelOK, levelWarn}, "2m0s"},
 		"few replicas":    {func(*dedup.Server) {}, 2, []level{levelOK, levelFail}, "DEDUP_WAIT_REPLICAS=2"},
-		"says nothing":    {func(s *dedup.Server) { *s = dedup.Server{RoundTrip: time.Millisecond} }, 0, []level{levelOK, levelInfo}, "+info"},
+		"says nothing":    {func(s *dedup.Server) { *s = dedup.Server{RoundTrip: time.Millisecond} }, 0, []level{levelOK, levelWarn}, "+info"},
 		"limited":         {func(s *dedup.Server) { s.UsedMemory, s.MaxMemory = 12_340_000, 200_000_000 }, 0, []level{levelOK}, "memory 12 MB of 200 MB"},
 		"almost full":     {func(s *dedup.Server) { s.UsedMemory, s.MaxMemory = 95<<20, 100<<20 }, 0, []level{levelOK, levelWarn}, "maxmemory 250mb"},
 		"full":            {func(s *dedup.Server) { s.UsedMemory, s.MaxMemory = 101<<20, 100<<20 }, 0, []level{levelOK, levelFail}, "maxmemory 253mb"},
