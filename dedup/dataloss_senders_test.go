@@ -153,7 +153,7 @@ func TestTheQueuesCanaryBelongsToOneRunOfRedis(t *testing.T) {
 	dead := startSending(t, server.config(), "orders")
 
 	crashAndStart(t, server)
-	must(t, newClient(t, server).ScriptLoad(t.Context(), canaryScript(dead.key+dead.server.RunID)).Err())
+	must(t, newClient(t, server).ScriptLoad(t.Context(), canaryScript(queueCanary(dead.key, dead.server))).Err())
 
 	wantEqual(t, "doubted", senderOptions.UnknownHeld, startSending(t, server.config(), "orders").redeliver(2*heldBySender))
 }
