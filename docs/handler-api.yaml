@@ -90,6 +90,7 @@ paths:
         "403": {$ref: '#/components/responses/Fail'}
         "404": {$ref: '#/components/responses/Fail'}
         "405": {$ref: '#/components/responses/Fail'}
+        "406": {$ref: '#/components/responses/Unknown'}
         "408": {$ref: '#/components/responses/Unknown'}
         "421": {$ref: '#/components/responses/Fail'}
         "5XX": {$ref: '#/components/responses/Unknown'}
