@@ -111,8 +111,10 @@ func TestAComparisonSettlesOnlyWhatTheQueryHasCovered(t *testing.T) {
 		v.confirm(review, missing).wants(200, "Retried 3 dead letters")
 		time.Sleep(10 * time.Minute)
 
-		w.WantDone("of-K-10", "late")
-		w.WantRecord("of-K-1", dedup.StateDone)
+		for _, id := range []string{"of-K-1", "of-K-10", "late"} { // the last two are sent at once
+			w.WantRecord(id, dedup.StateDone)
+		}
+		w.WantRecord("of-K-2", dedup.StateDead)
 		for id, want := range map[string]int{"of-K-1": 1, "of-K-10": 2, "of-K-2": 2, "young": 1, "of-K-4": 1, "late": 1} {
 			w.Want("requests for "+id, len(w.Requests(id)), want)
 		}
