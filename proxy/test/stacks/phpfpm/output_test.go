@@ -14,7 +14,7 @@ import (
 func TestPrintedTextIsNoFatalError(t *testing.T) {
 	overBoth(t, "", func(p *pool) {
 		const (
-			printed = "say=log:\nFatal error: bad amount on line 3\n,"
+			printed = "say=saved:\nFatal error: bad amount on line 3\n,"
 			asText  = unlogged + "set=html_errors=0,"
 		)
 		p.want("printed", p.post("a", printed), forward.Done, 200, "")

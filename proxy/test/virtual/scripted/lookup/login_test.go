@@ -183,7 +183,7 @@ func TestALoginThatHasWorkedIsTriedSoonAfterAShortOutage(t *testing.T) {
 }
 
 func TestASessionThatOutlastsAnOutageEndsOnePause(t *testing.T) {
-	runShop(t, "the database returns", searchingForHealth, func(t *testing.T, _ *world.World, app *shop) {
+	runShop(t, "the database returns", searchingForHealth, func(t *testing.T, w *world.World, app *shop) {
 		app.set(shopHabits{lifetime: 4 * time.Minute})
 		r := app.start()
 		time.Sleep(10 * time.Second)
@@ -196,6 +196,9 @@ func TestASessionThatOutlastsAnOutageEndsOnePause(t *testing.T) {
 
 		time.Sleep(2 * time.Minute)
 		app.publishEach(time.Second, "b")
+		w.Want("requests for b, which needs a login", len(w.Requests("b")), 1)
+
+		time.Sleep(time.Minute) // a is sent again only once b has tested the search
 		app.wantExact("a", "b")
 	})
 
