@@ -16,6 +16,8 @@ import (
 
 // TestCheckSendsADryRequest when it is asked to, marked so that the service need not work, and says what the answer would mean.
 func TestCheckSendsADryRequest(t *testing.T) {
+	const errorAfterSuccess = "<p>Saved</p><br />\n<b>Fatal error</b>: x"
+
 	t.Parallel()
 	for name, c := range map[string]struct {
 		status   int
@@ -26,7 +28,7 @@ func TestCheckSendsADryRequest(t *testing.T) {
 		"done":         {200, "", nil, []string{"ok", "answered 200: a message would succeed (empty body)"}},
 		"with a body":  {200, "stored\nsecond", nil, []string{"ok", "(text/plain; charset=utf-8: stored)"}},
 		"headers file": {204, "", fixture.Env{"FORWARD_HEADERS_FILE": fixture.TempFile(t, "X-Token: a\n")}, []string{"ok", "answered 204"}},
-		"error page":   {200, "<p>Saved</p><br />\n<b>Fatal error</b>: x", nil, []string{"warn", "error page", "text/html", "FORWARD_FAIL_TEXT to: Fatal error"}},
+		"error page":   {200, errorAfterSuccess, nil, []string{"warn", "error page", "text/html", "FORWARD_FAIL_TEXT to: Fatal error"}},
 		"fail text":    {200, "Fatal error", fixture.Env{"FORWARD_FAIL_TEXT": "Fatal error"}, []string{"FAIL", "would be retried", "FORWARD_FAIL_TEXT"}},
 		"source code":  {200, "<?php charge();", nil, []string{"FAIL", "source code"}},
 		"web page":     {200, "<html>Sign in", nil, []string{"FAIL", "login"}},

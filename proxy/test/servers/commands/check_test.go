@@ -96,6 +96,9 @@ func TestCheckQueues(t *testing.T) {
 
 // TestCheckStore: check reports the server's error with a remedy.
 func TestCheckStore(t *testing.T) {
+	secured := fixture.Shared.SecuredRedis.Addr
+	lacksPermissions := [][]string{{"FAIL", "store", "NOPERM", "+evalsha"}, {"warn", "store " + secured, "+info"}}
+
 	t.Parallel()
 	servers := fixture.New(t)
 	evicting := servers.StartRedis(testkit.RedisOptions{Volatile: true, Args: []string{"--maxmemory-policy", "allkeys-lru", "--maxmemory", "100mb"}})
@@ -107,7 +110,7 @@ func TestCheckStore(t *testing.T) {
 		code     int
 		lines    [][]string
 	}{
-		"no permission": {fixture.Env{"REDIS_URL": "redis://checked:secret@" + fixture.Shared.SecuredRedis.Addr}, nil, 1, [][]string{{"FAIL", "store", "NOPERM", "+evalsha"}, {"warn", "store " + fixture.Shared.SecuredRedis.Addr, "+info"}}},
+		"no permission": {fixture.Env{"REDIS_URL": "redis://checked:secret@" + secured}, nil, 1, lacksPermissions},
 		"evicting":      {fixture.Env{"REDIS_URL": evicting.URL}, nil, 0, [][]string{{"warn", "store " + evicting.Addr, "allkeys-lru", "noeviction"}, {"warn", "store", "appendonly"}}},
 		"too small":     {fixture.Env{"REDIS_URL": evicting.URL}, []string{"--rate", "10"}, 0, [][]string{tooSmall}},
 		"forecast":      {nil, []string{"--rate", "0.5"}, 0, [][]string{{"info", "store memory", "0.5 a second", "= 34 MB"}}},
