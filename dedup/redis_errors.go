@@ -166,7 +166,7 @@ var redisRemedies = []struct {
 	},
 	{
 		code: "NOPERM",
-		remedy: "the user lacks a permission: allow it +evalsha +eval +get +set +del +time +ping, " +
+		remedy: "the user lacks a permission: allow it +evalsha +eval +get +set +del +time +ping +info, " +
 			"with DEDUP_WAIT_REPLICAS +wait, in a cluster +cluster|slots +asking, " +
 			"on the keys that begin with DEDUP_PREFIX",
 	},

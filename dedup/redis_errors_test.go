@@ -4,6 +4,7 @@ package dedup
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -25,7 +26,7 @@ func TestCredentials(t *testing.T) {
 	}
 	admin := redis.NewClient(&redis.Options{Addr: server.address, Password: password, DisableIdentity: true})
 	defer admin.Close()
-	// What the remedy for NOPERM says is enough for one server.
+	// These commands are enough to claim, on one server.
 	err := admin.ACLSetUser(ctx, "sidecar", "on", ">few", "resetkeys", "~rabbitonce:*", "-@all",
 		"+evalsha", "+eval", "+get", "+set", "+del", "+time", "+ping").Err()
 	must(t, err)
@@ -69,6 +70,22 @@ func TestCredentials(t *testing.T) {
 				t.Errorf("advice where the question is denied: %q", advice)
 			}
 		})
+	}
+}
+
+// Catches: a user without +info, made by following the remedy, whose drains and restarts make needless dead letters.
+func TestTheRemedyForAMissingPermissionNamesWhatTheManualGrants(t *testing.T) {
+	server := newServer(t)
+	must(t, newClient(t, server).ACLSetUser(t.Context(), "sidecar", "on", ">none", "+ping").Err())
+	cfg := server.config()
+	cfg.RedisUsername, cfg.RedisPassword = "sidecar", "none"
+
+	_, err := openStore(t, cfg).Claim(t.Context(), claimRequest("k"))
+
+	for _, word := range documentedUser(t) {
+		if permission := fmt.Sprint(word); strings.HasPrefix(permission, "+") {
+			wantError(t, "the error", err, permission)
+		}
 	}
 }
 

@@ -79,7 +79,7 @@ func TestAPauseOfAllOutlastsOutages(t *testing.T) {
 	busy := fixture.Always(testkit.Action{Delay: time.Second})
 
 	t.Run("Redis", func(t *testing.T) {
-		const user = "--user rabbitonce on >secret ~rabbitonce:* -@all +evalsha +eval +get +set +del +time +ping +wait"
+		const user = "--user rabbitonce on >secret ~rabbitonce:* -@all +evalsha +eval +get +set +del +time +ping +info +wait"
 		redis := fixture.New(t).StartRedis(testkit.RedisOptions{Args: strings.Fields(user)})
 		settings := fixture.Env{"REDIS_USERNAME": "rabbitonce", "REDIS_PASSWORD": "secret", "DEDUP_PREFIX": "rabbitonce"}
 

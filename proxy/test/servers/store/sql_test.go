@@ -131,7 +131,7 @@ func TestMovingFromRedisRepeatsNothing(t *testing.T) {
 		d.Must(err)
 		must.Contain(t, answer, "OK")
 	}
-	acl("on >secret ~* -@all +evalsha +eval +get +set +del +time +ping")
+	acl("on >secret ~* -@all +evalsha +eval +get +set +del +time +ping +info")
 	old := fixture.Env{"REDIS_URL": redis.URL, "REDIS_USERNAME": "rabbitonce", "REDIS_PASSWORD": "secret"}
 	both := fixture.Env{"REDIS_URL": redis.URL, "DEDUP_STORE": "sql", "DEDUP_URL": d.settings["DEDUP_URL"]}
 	replicas := []*fixture.Replica{d.Start(old), d.Start(old)}
