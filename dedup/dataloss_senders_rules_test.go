@@ -1,6 +1,7 @@
 package dedup
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -39,6 +40,20 @@ func TestOnlyAYoungVolatileRedisMayHaveForgottenSenders(t *testing.T) {
 
 			l.pass(t, heartbeatTime, true)
 			wantEqual(t, "in doubt at a later start", 0, inDoubt(t, l.start(t, "second")))
+		})
+	}
+}
+
+// Catches: a process with 500 queues, whose canaries evict its own from Redis's scripts without end.
+func TestAQueueGetsACanaryOnlyWhereItIsMissed(t *testing.T) {
+	for run, want := range map[Server]bool{youngRun: true, silentRun: true, volatileRun: false, durableRun: false} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newListServer(run)
+			replica := l.start(t, "first")
+
+			isPlanted, err := replica.restorer.backend.hasCanary(t.Context(), replica.key, queueCanary(replica.key, run))
+			must(t, err)
+			wantEqual(t, fmt.Sprintf("a canary on %+v", run), want, isPlanted)
 		})
 	}
 }
