@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/session"
 	"rabbitonce/proxy/config"
@@ -28,17 +29,19 @@ func TestOnlyAPlainUnsentDeliveryIsCopiedAgainstDoubt(t *testing.T) {
 		change   func(*Deliverer, *message.Message)
 		isCopied bool
 	}{
-		"a stop":          {message.ErrDraining, nil, true},
-		"a pause":         {flow.ErrPaused, nil, true},
-		"an outage":       {message.ErrServiceDown, nil, true},
-		"a lost session":  {session.ErrEnded, nil, false},
-		"a flagged one":   {message.ErrDraining, func(_ *Deliverer, m *message.Message) { m.Redelivered = true }, false},
-		"one in doubt":    {message.ErrDraining, func(_ *Deliverer, m *message.Message) { m.InDoubt = true }, false},
-		"an expiring one": {message.ErrDraining, func(_ *Deliverer, m *message.Message) { m.Expiry = message.ExpiryAllowed }, false},
-		"an ordered one":  {message.ErrDraining, func(d *Deliverer, _ *message.Message) { d.Cfg = &ordered }, false},
+		"a stop":            {message.ErrDraining, nil, true},
+		"a pause":           {flow.ErrPaused, nil, true},
+		"an outage":         {message.ErrServiceDown, nil, true},
+		"a lost session":    {session.ErrEnded, nil, false},
+		"a flagged one":     {message.ErrDraining, func(_ *Deliverer, m *message.Message) { m.Redelivered = true }, false},
+		"one in doubt":      {message.ErrDraining, func(_ *Deliverer, m *message.Message) { m.InDoubt = true }, false},
+		"an expiring one":   {message.ErrDraining, func(_ *Deliverer, m *message.Message) { m.Expiry = message.ExpiryAllowed }, false},
+		"an ordered one":    {message.ErrDraining, func(d *Deliverer, _ *message.Message) { d.Cfg = &ordered }, false},
+		"one without an ID": {message.ErrDraining, func(_ *Deliverer, m *message.Message) { m.Key = "" }, false},
+		"an observed one":   {message.ErrDraining, func(d *Deliverer, _ *message.Message) { d.Cfg.Dedup.Mode = dedup.ModeObserve }, false},
 	} {
 		d := &Deliverer{Cfg: &config.Queue{}}
-		m := &message.Message{Delivery: &broker.Delivery{}, Session: &session.Session{MayDoubt: func() bool { return true }}}
+		m := &message.Message{Key: "k", Delivery: &broker.Delivery{}, Session: &session.Session{MayDoubt: func() bool { return true }}}
 		if c.change != nil {
 			c.change(d, m)
 		}
