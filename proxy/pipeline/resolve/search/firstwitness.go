@@ -49,6 +49,14 @@ func (l *looks) take(interval time.Duration) bool {
 	return true
 }
 
+// spendFree leaves only the looks at intervals.
+func (l *looks) spendFree() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	l.count = max(l.count, freeLooks)
+}
+
 func (l *looks) note(obstacle error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -97,7 +105,10 @@ func (r *Resolver) Look(ctx context.Context, request *forward.Request) (isMissin
 	case errors.Is(err, ErrRateLimited):
 		r.looks.note(errLookRefused)
 		return false
-	case err != nil, !r.lacksProof(): // the background test reports a fault
+	case err != nil: // the background test reports a fault
+		r.looks.spendFree() // a search that hangs would hold each message for its timeout
+		return false
+	case !r.lacksProof():
 		return false
 	case !found:
 		r.looks.note(nil)

@@ -177,6 +177,17 @@ func TestTheSearchBeforeARequestKeepsGoodMessagesWaitingBriefly(t *testing.T) {
 			w.Want(fmt.Sprint(longest, " is at most ", c.atMost), longest <= c.atMost, true)
 		})
 	}
+
+	runSearch(t, "a backlog in order waits for a hanging search only once", func(w *world.World, app *searchApp) {
+		w.Start("first", slices.Concat(searchingByID, []string{"ORDERING=queue"})...)
+		time.Sleep(15 * time.Second)
+		app.set(searchFaults{delay: time.Minute})
+
+		backlog := world.IDs("good", 20)
+		w.Publish(backlog...)
+		time.Sleep(11 * time.Second)
+		app.wantSentOnce(backlog...)
+	})
 }
 
 func TestNothingIsResentBeforeTheSearchHasFoundASuccess(t *testing.T) {
