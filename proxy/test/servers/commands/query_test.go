@@ -132,6 +132,34 @@ func TestARetryIsNotSentWhileARowMayBeItsWork(t *testing.T) {
 	s.wantEachOnce(s.requests, "007")
 }
 
+// Catches: a dead letter of a missing order, which says that the query returns a row for it.
+func TestARespelledSuccessIsNoRowOfAnotherMessage(t *testing.T) {
+	t.Parallel()
+	s := newSQLShop(t, testkit.PostgreSQL, byInteger)
+	s.grant()
+
+	replica := s.Start()
+	for i, id := range []string{"17", "18", "008"} {
+		s.Publish(id)
+		replica.WaitSettled("done", i+1)
+	}
+
+	s.publishFailing(beforeCommit, "22")
+	wantUnsettled(replica, "22", "not with the value")
+	s.NoDeadLetters()
+}
+
+func TestAQueryMayHavePlaceholdersOfSeveralTypes(t *testing.T) {
+	t.Parallel()
+	s := newSQLShop(t, testkit.PostgreSQL, byInteger+" AND day = {json:/day}")
+	s.exec("ALTER TABLE orders ADD day date DEFAULT '2027-01-10'")
+	s.grant()
+
+	idInBody := fixture.Env{"DEDUP_ID_FROM": "json:/n"}
+	s.WantCheck(idInBody, 0, [][]string{{"ok", "work at once"}}, "--dry-request", `{"n":17,"day":"2027-01-10"}`)
+	s.WantCheck(idInBody, 1, [][]string{{"FAIL", "does not fit"}}, "--dry-request", `{"n":18,"day":"soon"}`)
+}
+
 func TestARowThatBreaksTheQueryIsAFaultOfTheSearch(t *testing.T) {
 	t.Parallel()
 	s := newSQLShop(t, testkit.PostgreSQL, "SELECT number FROM orders WHERE number::int = {id}")
