@@ -96,7 +96,7 @@ func programsOfAllPages(t *testing.T) map[string]string {
 
 func TestEveryExampleBuildsTheRightBodyOrNamesTheField(t *testing.T) {
 	programs := programsOfAllPages(t)
-	must.Contain(t, fmt.Sprint(programs), "unchanged-application.md 2", "applications.md 3", "jq.md 8")
+	must.Contain(t, fmt.Sprint(programs), "unchanged-application.md 1", "applications.md 3", "jq.md 8")
 
 	const addsOnlyTheID = "docs/5-reference/templates.md 1"
 	body, err := parse(t, programs[addsOnlyTheID]).Render(nil, []byte(`{"data":{"total":7}}`), sampleValue)

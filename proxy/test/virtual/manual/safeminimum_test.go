@@ -151,3 +151,19 @@ func TestEachKindOfSuccessNeedsTheSettingsThatTheManualNames(t *testing.T) {
 		})
 	}
 }
+
+func TestAHealthPathWithoutTheDatabaseCostsWhatTheManualSays(t *testing.T) {
+	world.Run(t, world.Options{Environ: safeMinimum(t)}, func(t *testing.T, w *world.World) {
+		w.Start("first")
+		w.Publish("before")
+		time.Sleep(time.Second)
+
+		w.Handle(world.Always(world.Reply{Status: http.StatusInternalServerError}))
+		w.Publish(world.IDs("m", 200)...)
+		time.Sleep(time.Minute)
+
+		if failed := len(w.Requests()) - 1; failed < 20 || failed > 30 {
+			t.Errorf("a minute without the database has cost %d dead letters, and the manual says about 20", failed)
+		}
+	})
+}
