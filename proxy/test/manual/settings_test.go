@@ -76,7 +76,10 @@ func loadShown(setting string, paragraph []string) error {
 		"FORWARD_LOGIN_URL=http://localhost/login", "FORWARD_HEADERS=Authorization: Bearer {login-token}",
 		"FORWARD_STATUS_DONE=201", "FORWARD_HEALTH_PATH=/me",
 	}
-	query := []string{"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=postgres://reader@localhost/shop", "FORWARD_HEALTH_PATH=/me"}
+	query := []string{
+		"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=postgres://reader@localhost/shop", "FORWARD_HEALTH_PATH=/me",
+		"FORWARD_BODY=form:reference={mark}",
+	}
 	surroundings := [][]string{
 		alone, paragraph, query,
 		neededForSearch, slices.Concat(neededForSearch, paragraph),
