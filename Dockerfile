@@ -1,7 +1,7 @@
 # The image: one static binary on scratch, run as a numeric non-root user. For amd64 and arm64:
 #
-#   docker build --build-arg VERSION=0.13.0 -t rabbitonce:0.13.0 .
-#   docker buildx build --platform linux/amd64,linux/arm64 --build-arg VERSION=0.13.0 -t registry.example.com/rabbitonce:0.13.0 --push .
+#   docker build --build-arg VERSION=0.14.0 -t rabbitonce:0.14.0 .
+#   docker buildx build --platform linux/amd64,linux/arm64 --build-arg VERSION=0.14.0 -t registry.example.com/rabbitonce:0.14.0 --push .
 
 # go.mod names the Go that rabbitonce is developed with. The image and the releases take this newer one:
 # fixes to TLS and certificate checks in the standard library reach a static binary only

@@ -1,7 +1,7 @@
 openapi: 3.1.0
 info:
   title: rabbitonce, requests to your service
-  version: 0.13.0
+  version: 0.14.0
   license: {name: Apache 2.0, identifier: Apache-2.0}
   description: >-
     Your service implements this API, and rabbitonce calls it. The paths are examples: each operation names the setting

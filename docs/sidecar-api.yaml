@@ -1,7 +1,7 @@
 openapi: 3.1.0
 info:
   title: rabbitonce, publishing and reports of long work
-  version: 0.13.0
+  version: 0.14.0
   license: {name: Apache 2.0, identifier: Apache-2.0}
   description: "Your service calls this API on SIDECAR_ADDR. Later versions can add headers and fields."
 servers:

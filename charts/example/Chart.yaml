@@ -5,5 +5,5 @@ version: 1.4.2
 dependencies:
   - name: rabbitonce-library
     alias: rabbitonce # the templates look for its values under this name
-    version: 0.13.0
+    version: 0.14.0
     repository: oci://registry.example.com/charts

@@ -4,7 +4,7 @@ image:
   # -- The repository of the image. A published chart names the published image. In a clone, set it to where you pushed yours.
   repository: rabbitonce
   # -- The version that these templates were made for.
-  tag: "0.13.0"
+  tag: "0.14.0"
   # -- `sha256:...`, wins over the tag.
   digest: ""
   # -- As in a pod.

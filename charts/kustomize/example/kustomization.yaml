@@ -3,7 +3,7 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [deployment.yaml]
 components:
-  - ../sidecar # or https://.../charts/kustomize/sidecar?ref=v0.13.0
+  - ../sidecar # or https://.../charts/kustomize/sidecar?ref=v0.14.0
   - ../drain
 configMapGenerator:
   - name: rabbitonce
@@ -12,4 +12,4 @@ configMapGenerator:
       - FORWARD_URL=http://127.0.0.1:8080/orders
       - FORWARD_STATUS_DONE=204 # the handler must answer 204 after its commit
 images:
-  - {name: rabbitonce, newName: registry.example.com/rabbitonce, newTag: 0.13.0}
+  - {name: rabbitonce, newName: registry.example.com/rabbitonce, newTag: 0.14.0}

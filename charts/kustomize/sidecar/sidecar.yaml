@@ -7,7 +7,7 @@ spec:
     spec:
       initContainers:
         - name: rabbitonce
-          image: rabbitonce:0.13.0
+          image: rabbitonce:0.14.0
           restartPolicy: Always
           env:
             - {name: GOMEMLIMIT, value: 57MiB}

@@ -3,7 +3,7 @@ A block whose entries are all commented out is null, and Helm then drops its def
 Templates cannot read values.yaml, so its blocks are repeated here; a test compares the two.
 */}}
 {{- define "rabbitonce.sidecarBlocks" -}}
-image: {repository: rabbitonce, tag: "0.13.0", digest: "", pullPolicy: IfNotPresent}
+image: {repository: rabbitonce, tag: "0.14.0", digest: "", pullPolicy: IfNotPresent}
 queues: []
 bind: {}
 publishTo: []

@@ -12,7 +12,7 @@ spec:
       terminationGracePeriodSeconds: 80  # SHUTDOWN_GRACE (65 s) + the service's own stop (10 s) + 5 s
       initContainers:
         - name: rabbitonce
-          image: registry.example.com/rabbitonce:0.13.0
+          image: registry.example.com/rabbitonce:0.14.0
           restartPolicy: Always  # a native sidecar: starts before the service, stops after it
           env:
             - {name: QUEUES, value: orders}
