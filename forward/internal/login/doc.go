@@ -33,6 +33,6 @@
 //
 // A request waits for a missing session for at most a tenth of FORWARD_TIMEOUT, and that wait is part of the timeout.
 //
-// A 200 without a token may mean a wrong password or an outage, and its text is no safe guide. So it gets no more tries
-// than a refusal. They only come earlier if the password has worked in this process.
+// A 200 without a token may mean a wrong password or an outage, and its text is no safe guide. So it gets the tries of a
+// refusal, and an early one if the password has worked in this process.
 package login

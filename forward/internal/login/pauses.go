@@ -43,7 +43,7 @@ const (
 
 // pauses counts what has gone wrong, and returns how long the next login must wait.
 type pauses struct {
-	refusals  int // since a new session has last worked
+	refusals  int // the steps of nextRefusalStep since a new session has last worked
 	unclear   int // since the last session
 	earlyEnds int // sessions in a row that failed a health check before soundAge
 }
@@ -59,17 +59,29 @@ func (p *pauses) afterFailure(kind failureKind, isProven bool) time.Duration {
 		p.unclear++
 		return pause
 
-	default: // four tries in the first half hour, since many services lock an account at the fifth
-		steps := []time.Duration{30 * time.Second, 5 * time.Minute, 15 * time.Minute}
-		if isProven && kind != refused {
-			// An outage is likelier than a changed password, and most are short. So the same four tries come earlier.
-			steps = []time.Duration{30 * time.Second, time.Minute, 4 * time.Minute, 25 * time.Minute, 15 * time.Minute}
-		}
+	default:
+		pause := p.nextRefusalStep()
 
-		pause := steps[min(p.refusals, len(steps)-1)]
-		p.refusals++
+		// If the password has worked, an outage is likelier than a changed password, and most outages are short.
+		mayBeOutage := isProven && kind != refused
+		if p.refusals == earlyStep && !mayBeOutage {
+			pause += p.nextRefusalStep()
+		}
 		return pause
 	}
+}
+
+// earlyStep is the step after which only a login that may have met an outage is tried. Any other waits for the next too.
+const earlyStep = 2
+
+// nextRefusalStep returns the next step of one schedule for all logins whose password may be wrong. It allows at most four
+// tries in any 15 minutes, since many services lock an account at the fifth.
+func (p *pauses) nextRefusalStep() time.Duration {
+	steps := []time.Duration{30 * time.Second, time.Minute, 4 * time.Minute, 15 * time.Minute}
+
+	step := steps[min(p.refusals, len(steps)-1)]
+	p.refusals++
+	return step
 }
 
 // afterEnd returns the least time from the login of a session to the next, if it has failed a health check at this age.
