@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"rabbitonce/dedup/id"
@@ -18,7 +17,7 @@ const (
 	// silentAfter is how long after its last check-in a replica counts as gone.
 	silentAfter = 30 * time.Second
 
-	// canaryMark begins the name of a replica that has a canary, and a lease of restoreLease. Earlier releases have neither.
+	// canaryMark begins each replica's name. The previous release asks only for the canaries of such names.
 	canaryMark = "+"
 
 	// maxAppliedRecalls is how many serials a replica keeps. A snapshot that is older than all of them makes it drop its records.
@@ -40,9 +39,7 @@ type listing struct {
 }
 
 // isSilent reports whether a replica has stopped checking in.
-func (p peer) isSilent(name string) bool {
-	return strings.HasPrefix(name, canaryMark) && restoreLease-p.left > silentAfter
-}
+func (p peer) isSilent() bool { return restoreLease-p.left > silentAfter }
 
 func (r *restorer) isListedLocked() bool { return time.Now().Before(r.listedUntil) }
 
@@ -196,7 +193,7 @@ func (r *restorer) plantCanariesLocked(ctx context.Context) error {
 // beginWaitLocked makes claims wait for the replicas that were listed before a loss.
 func (r *restorer) beginWaitLocked(list *listing) {
 	for name, other := range list.peers {
-		if !other.isSilent(name) {
+		if !other.isSilent() {
 			list.awaited[name] = other
 		}
 	}
@@ -230,14 +227,9 @@ func (r *restorer) lookForPeersLocked(ctx context.Context) error {
 	return nil
 }
 
-// isBack reports whether the server of a key has all the records of another replica. Of an earlier release, only its line
-// can be seen.
+// isBack reports whether the server of a key has all the records of another replica.
 func (r *restorer) isBack(ctx context.Context, key, name string, peers map[string]peer) (bool, error) {
-	line, isListed := peers[name]
-	if !isListed || !strings.HasPrefix(name, canaryMark) {
-		return isListed, nil
-	}
-	if line.position == 0 {
+	if peers[name].position == 0 { // it is not listed, or is still writing them
 		return false, nil
 	}
 	return r.backend.hasCanary(ctx, key, name)
@@ -249,7 +241,7 @@ func (r *restorer) checksIn(name string) bool {
 	defer r.mu.Unlock()
 
 	for _, list := range r.lists {
-		if line, isListed := list.peers[name]; isListed && !line.isSilent(name) {
+		if line, isListed := list.peers[name]; isListed && !line.isSilent() {
 			return true
 		}
 	}

@@ -142,7 +142,7 @@ func TestRestoringLeavesOtherMessagesAlone(t *testing.T) {
 	wantEqual(t, "another program's key", "list", client.Type(ctx, keys[2]).Val())
 }
 
-// DEL stands for all that the replicas are not told of, such as forget by an earlier release.
+// DEL stands for all that the replicas are not told of.
 func TestOnlyWhatFollowsTheSurvivingCheckInIsWrittenUnasked(t *testing.T) {
 	t.Parallel()
 

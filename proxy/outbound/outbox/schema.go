@@ -195,8 +195,7 @@ func (n names) schemaWarnings(schema tableSchema) (warnings []Problem) {
 	const (
 		uuidBytes      = 16
 		changeIDColumn = "let the service name each event in a text column message_id, and set " +
-			"PUBLISH_TABLE_ID_COLUMN=message_id; change that setting only once no replica of an older version runs, " +
-			"and stop all replicas for it, or a row can be published under two IDs"
+			"PUBLISH_TABLE_ID_COLUMN=message_id; stop all replicas for that change, or a row can be published under two IDs"
 	)
 
 	id := schema.columns[n.idColumn]

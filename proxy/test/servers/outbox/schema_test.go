@@ -32,7 +32,7 @@ func TestACounterStaysTheIDUntilTheSettingNamesAnotherColumn(t *testing.T) {
 		}
 
 		for _, said := range []string{s.check(), publish(nil)} {
-			must.Contain(s, said, "counter", "PUBLISH_TABLE_ID_COLUMN=message_id", "only once no replica of an older version runs")
+			must.Contain(s, said, "counter", "PUBLISH_TABLE_ID_COLUMN=message_id", "stop all replicas")
 		}
 		s.arrived("1")
 
