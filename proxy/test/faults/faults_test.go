@@ -23,7 +23,7 @@ import (
 // FAULTS_LOGIN=1 adds a login, whose sessions expire and are revoked.
 // FAULTS_TTL_SECONDS (none) gives the queues a TTL, which must outlast a round. FAULTS_ZERO_PRIORITY=1 publishes the priority 0.
 // FAULTS_CLOCK_JUMPS=0 leaves out the jumps of the clock, for which every library is compiled once more.
-// FAULTS_BESIDE (none) is the commit of an earlier release, which one replica then runs.
+// FAULTS_BESIDE (none) is the commit of the previous release, which one replica then runs.
 // Everything has to settle after each round of FAULTS_ROUND_SECONDS (180).
 //
 // Use a delivery limit of 5: with 2, a single crash can exceed it.

@@ -21,7 +21,6 @@ type replica struct {
 	settings               map[string]string
 	logsIn                 bool
 	searches               bool
-	isReleased             bool   // its defaults may be others
 	clock                  string // a file, see setClock; empty: the binary's clock cannot jump
 	brokerURL, storeURL    string // through the proxies
 	broker, store, service *testkit.FaultProxy
@@ -47,12 +46,6 @@ func (r *replica) start() error {
 	}
 	if r.name == "r2" { // it holds its queues while a stranger answers; the others go on sending
 		maps.Copy(env, healthEnvironment(strings.Split(env["QUEUES"], ",")))
-	}
-	if r.isReleased {
-		env["FORWARD_HEADERS"] += "\n" + releasedHeader + ": true"
-		for queue := range strings.SplitSeq(env["QUEUES"], ",") {
-			namePolicy(env, queue)
-		}
 	}
 	if r.logsIn {
 		addLogin(env, r.service.Addr)

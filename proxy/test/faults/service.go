@@ -74,13 +74,13 @@ func (m manner) destiny() check.Destiny {
 // echo is what services like to say of a message that they do not take: what it said. No log may show that either.
 const echo = `{"refused":"` + bodyMark + `"}`
 
-// action is what the service does with the POST of an ID that is its number-th. An earlier release is not misled.
-func (m manner) action(id check.ID, number int, fromReleased bool) testkit.Action {
+// action is what the service does with the POST of an ID that is its number-th.
+func (m manner) action(id check.ID, number int) testkit.Action {
 	draw := chance(id.Value, "times")
 	quick := time.Duration(draw.IntN(60)) * time.Millisecond
 	done := testkit.Action{Delay: quick, Works: true, Status: http.StatusNoContent}
 	first := number == 1
-	misleads := !fromReleased && keepsDefaults(id.Queue) && chance(id.Value, "misleads").IntN(2) == 0
+	misleads := keepsDefaults(id.Queue) && chance(id.Value, "misleads").IntN(2) == 0
 	switch {
 	case m == slow:
 		done.Delay = time.Duration(100+draw.IntN(1400)) * time.Millisecond
@@ -164,7 +164,7 @@ func (s *service) behave(r testkit.Received) testkit.Action {
 		return testkit.Action{Status: http.StatusUnauthorized, Body: []byte(r.Header.Get(sessionHeader))}
 	}
 
-	action := mannerOf(id).action(id, r.Number, r.Header.Get(releasedHeader) != "")
+	action := mannerOf(id).action(id, r.Number)
 	if isJob(id) {
 		var plan jobPlan
 		action, plan = mannerOf(id).asJob(id, r.Number)

@@ -142,6 +142,3 @@ func logLevel(name string) string {
 
 // processHeader tells the service which process sent a request.
 const processHeader = "X-Process"
-
-// releasedHeader marks the requests of an earlier release, which retries a web server's 500 under every policy.
-const releasedHeader = "X-Released"

@@ -98,7 +98,6 @@ func (s *stage) open(run programs, n int) error {
 		s.replicas = append(s.replicas, r)
 		if i == n-1 && run.released != "" {
 			r.binary = run.released
-			r.isReleased = true
 			r.logsIn = false // it may refuse those settings
 		}
 		if i == 0 && run.jumping != "" {

@@ -10,7 +10,7 @@ import (
 )
 
 // ReleasedCommit is the previous release, whose replicas must be able to share queues and records with the present code.
-const ReleasedCommit = "151b484d5a8a284383ed25f0783bd6f71931b18c"
+const ReleasedCommit = "d8cfa237b74086a237b727ff4b22912297d0c966"
 
 // buildingCommit lets one earlier version be built at a time. Most share their libraries, which builds that run at once would
 // each compile, because none finds them in the cache yet.

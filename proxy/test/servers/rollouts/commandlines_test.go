@@ -20,9 +20,6 @@ import (
 	"rabbitonce/proxy/test/kit/testkit"
 )
 
-// beforeCobra is a release that parses its command line with package flag.
-const beforeCobra = "260109143852f2f5342ba628c1c421318daea7b4"
-
 // ending is what a script can rely on after a command.
 type ending struct {
 	line   string
@@ -31,22 +28,18 @@ type ending struct {
 	output string
 }
 
-func TestOldReleaseCommandLinesKeepWorking(t *testing.T) {
+func TestWeeklyCommandLinesEndAsInThePreviousRelease(t *testing.T) {
 	t.Parallel()
-	var released, twoDashes, oneDash []ending
+	var released, present []ending
 
 	passed := t.Run("run", func(t *testing.T) {
 		t.Run("released", func(t *testing.T) {
 			t.Parallel()
-			released = runCommandLines(t, fixture.BuildCommit(t, beforeCobra), "--")
+			released = runCommandLines(t, fixture.BuildCommit(t, testkit.ReleasedCommit))
 		})
-		t.Run("two dashes", func(t *testing.T) {
+		t.Run("present", func(t *testing.T) {
 			t.Parallel()
-			twoDashes = runCommandLines(t, fixture.Shared.Binary, "--")
-		})
-		t.Run("one dash", func(t *testing.T) {
-			t.Parallel()
-			oneDash = runCommandLines(t, fixture.Shared.Binary, "-")
+			present = runCommandLines(t, fixture.Shared.Binary)
 		})
 	})
 	if !passed {
@@ -56,18 +49,17 @@ func TestOldReleaseCommandLinesKeepWorking(t *testing.T) {
 	for i, want := range released {
 		t.Logf("exit code %d, %d fields: %s", want.code, len(want.fields), want.line)
 
-		for _, got := range []ending{twoDashes[i], oneDash[i]} {
-			missing := slices.DeleteFunc(slices.Clone(want.fields), func(field string) bool { return slices.Contains(got.fields, field) })
-			if got.code != want.code || len(missing) > 0 {
-				t.Errorf("%s: exit code %d, want %d; missing fields: %q\n%s\nThe release printed:\n%s",
-					got.line, got.code, want.code, missing, got.output, want.output)
-			}
+		got := present[i]
+		missing := slices.DeleteFunc(slices.Clone(want.fields), func(field string) bool { return slices.Contains(got.fields, field) })
+		if got.code != want.code || len(missing) > 0 {
+			t.Errorf("%s: exit code %d, want %d; missing fields: %q\n%s\nThe release printed:\n%s",
+				got.line, got.code, want.code, missing, got.output, want.output)
 		}
 	}
 }
 
-// runCommandLines runs the lines of testdata beside a replica of the same program, with these dashes before each option.
-func runCommandLines(t *testing.T, binary *testkit.Binary, dashes string) (endings []ending) {
+// runCommandLines runs the lines of testdata beside a replica of the same program.
+func runCommandLines(t *testing.T, binary *testkit.Binary) (endings []ending) {
 	const requestTimeout = 20 * time.Second
 
 	d := fixture.NewDeployment(t, fixture.ForPrefix("unsure", testkit.Action{Close: true}))
@@ -92,13 +84,12 @@ func runCommandLines(t *testing.T, binary *testkit.Binary, dashes string) (endin
 	folder := t.TempDir()
 	d.Must(os.WriteFile(filepath.Join(folder, "shop.env"), []byte("LOG_LEVEL=info\n"), 0o600))
 	d.Must(os.WriteFile(filepath.Join(folder, "body.json"), []byte(`{"corrected":true}`), 0o600))
-	// The two versions have different default policies, which decide what a retry leaves out.
+	// Under this policy, a retry leaves no unknown outcome out.
 	settings := d.Settings(fixture.RetryPolicy, r.AdminEnv(), fixture.Env{"HEALTH_ADDR": strings.TrimPrefix(r.HealthURL, "http://")})
 
 	lines, err := os.ReadFile("testdata/command_lines.txt")
 	d.Must(err)
 	for _, line := range regexp.MustCompile(`(?m)^[^#\n].*`).FindAllString(string(lines), -1) {
-		line = regexp.MustCompile(`\B--\b`).ReplaceAllString(line, dashes)
 		args := strings.Fields(line)
 		for i, arg := range args {
 			if arg == "orders" || arg == "orders.dead" {

@@ -10,13 +10,10 @@ import (
 	"rabbitonce/proxy/test/kit/testkit"
 )
 
-// resendsSlowRequests is version 0.13.0, whose search needs no witness for its first resend, or for what it finds.
-const resendsSlowRequests = "d8cfa237b74086a237b727ff4b22912297d0c966"
-
 // Catches: witnesses that only one version can read, and a slow request that only the present version knows of.
-func TestOldReleaseSharesAQueueWithASearch(t *testing.T) {
+func TestWeeklyThePreviousReleaseSharesAQueueWithASearch(t *testing.T) {
 	t.Parallel()
-	released := fixture.BuildCommit(t, resendsSlowRequests)
+	released := fixture.BuildCommit(t, testkit.ReleasedCommit)
 
 	lock := make(chan struct{})
 	unlock := sync.OnceFunc(func() { close(lock) })

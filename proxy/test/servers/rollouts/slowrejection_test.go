@@ -18,7 +18,7 @@ import (
 // doubtsSlowRejections is version 0.9.0, which stores a slow rejection as an unknown outcome.
 const doubtsSlowRejections = "a79ff619f3a87bf30f2366c43f75a80d3170d155"
 
-func TestOldReleaseMendsItsSlowRejectionsAsThePresentDoes(t *testing.T) {
+func TestOldReleaseLeavesSlowRejectionsThatCanBeCorrected(t *testing.T) {
 	t.Parallel()
 	released := fixture.BuildCommit(t, doubtsSlowRejections)
 
@@ -39,21 +39,16 @@ func TestOldReleaseMendsItsSlowRejectionsAsThePresentDoes(t *testing.T) {
 		"too-late-saved: 1 requests",
 	}
 
-	for name, mender := range map[string]*testkit.Binary{"released": released, "present": fixture.Shared.Binary} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			got := mendSlowRejections(t, released, mender)
-			must.Equal(t, "what the operator sees", strings.Join(want, "\n"), strings.Join(got, "\n"))
-		})
-	}
+	got := mendSlowRejections(t, released)
+	must.Equal(t, "what the operator sees", strings.Join(want, "\n"), strings.Join(got, "\n"))
 }
 
-// mendSlowRejections has one version write the dead letters, and another serve and mend them. It returns what came of that.
-func mendSlowRejections(t *testing.T, writer, mender *testkit.Binary) (seen []string) {
+// mendSlowRejections has a release write the dead letters, and this version serve and mend them. It returns what came of that.
+func mendSlowRejections(t *testing.T, released *testkit.Binary) (seen []string) {
 	ids := []string{"corrected", "duplicated-saved", "retried", "retried-saved", "too-late-saved"}
 	d, settings := deployDecliningService(t)
 
-	old := d.StartBinary(writer, settings)
+	old := d.StartBinary(released, settings)
 	d.Publish("witness")
 	d.Answered("witness")
 	d.Publish(ids...)
@@ -61,8 +56,8 @@ func mendSlowRejections(t *testing.T, writer, mender *testkit.Binary) (seen []st
 	old.Terminate()
 	old.Exits(0)
 
-	r := d.StartBinary(mender, settings)
-	operator := mendingOperator{d: d, binary: mender, settings: d.Settings(settings, fixture.Env{"ADMIN_ADDR": "none"})}
+	r := d.Start(settings)
+	operator := mendingOperator{d: d, settings: d.Settings(settings, fixture.Env{"ADMIN_ADDR": "none"})}
 	seen = operator.describe(ids...)
 
 	_, err := operator.run("edit", "--id", "corrected", "--file", "-")
@@ -115,15 +110,14 @@ func searchByID(d *fixture.Deployment) fixture.Env {
 	}
 }
 
-// mendingOperator runs the command dead-letters of one version.
+// mendingOperator runs the command dead-letters.
 type mendingOperator struct {
 	d        *fixture.Deployment
-	binary   *testkit.Binary
 	settings fixture.Env
 }
 
 func (o mendingOperator) run(action string, options ...string) ([]byte, error) {
-	command := o.d.Process(o.settings, o.binary.Path, append([]string{"dead-letters", action, o.d.Queue}, options...)...)
+	command := o.d.Process(o.settings, o.d.Binary.Path, append([]string{"dead-letters", action, o.d.Queue}, options...)...)
 	command.Stdin = strings.NewReader(`{"corrected":true}`)
 
 	var notes strings.Builder

@@ -326,9 +326,9 @@ func TestAStopWithoutRedisEndsWithinAShortGracePeriod(t *testing.T) {
 }
 
 // Catches: a line with or without a counter that the other version cannot read, or removes too soon.
-func TestOldReleaseWithTheFirstListOfSendersSharesIt(t *testing.T) {
+func TestWeeklyThePreviousReleaseSharesTheListOfSenders(t *testing.T) {
 	t.Parallel()
-	old, current := fixture.BuildCommit(t, "d8cfa237b74086a237b727ff4b22912297d0c966"), fixture.Shared.Binary
+	old, current := fixture.BuildCommit(t, testkit.ReleasedCommit), fixture.Shared.Binary
 
 	for name, c := range map[string]struct{ dies, survives *testkit.Binary }{
 		"the old one dies": {old, current},

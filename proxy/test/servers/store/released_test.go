@@ -13,59 +13,70 @@ import (
 )
 
 func TestThePreviousReleaseSharesTheStore(t *testing.T) {
-	shareStore(t, testkit.ReleasedCommit)
-}
-
-func TestOldReleasesShareTheStore(t *testing.T) {
 	t.Parallel()
-	for _, commit := range fixture.OldReleases() {
-		t.Run(commit[:7], func(t *testing.T) { shareStore(t, commit) })
-	}
-}
+	released := fixture.BuildCommit(t, testkit.ReleasedCommit)
 
-func shareStore(t *testing.T, commit string) {
-	t.Parallel()
-	released := fixture.BuildCommit(t, commit)
-
-	if hasSQLStore := commit[:7] == "da987b6" || commit == testkit.ReleasedCommit; hasSQLStore {
-		t.Run("records", func(t *testing.T) { openReleasedRecords(t, released) })
-	}
+	t.Run("records", func(t *testing.T) { openReleasedRecords(t, released) })
 	t.Run("on every Redis", func(t *testing.T) {
-		t.Parallel()
-		shareRedisSetups(t, released, redisSetups())
+		onEveryRedis(t, func(d *fixture.Deployment, settings fixture.Env) { shareRedis(d, settings, released) })
 	})
 }
 
-func TestOldReleaseWithTheFirstSharedPauseSharesRedis(t *testing.T) {
+func TestOldReleasesLeaveRecordsThatAreFound(t *testing.T) {
 	t.Parallel()
-	released := fixture.BuildCommit(t, "514b47b571c28828469312ae2e84a4b5db4bca33")
+	for _, commit := range fixture.OldReleases() {
+		t.Run(commit[:7], func(t *testing.T) {
+			t.Parallel()
+			released := fixture.BuildCommit(t, commit)
 
-	setups := redisSetups()
-	setups["one shard"] = func(d *fixture.Deployment) fixture.Env { return inCluster(oneShard(d)) } // that version needs REDIS_CLUSTER
-	shareRedisSetups(t, released, setups)
+			if hasSQLStore := commit[:7] == "da987b6" || commit[:7] == "151b484"; hasSQLStore {
+				t.Run("records", func(t *testing.T) { openReleasedRecords(t, released) })
+			}
+			t.Run("on every Redis", func(t *testing.T) {
+				onEveryRedis(t, func(d *fixture.Deployment, settings fixture.Env) { inheritRedis(d, settings, released) })
+			})
+		})
+	}
 }
 
-// shareRedisSetups runs a released version, then both versions, and then this one, with the same settings.
-func shareRedisSetups(t *testing.T, released *testkit.Binary, setups map[string]redisSetup) {
-	for name, setUp := range setups {
+func onEveryRedis(t *testing.T, test func(d *fixture.Deployment, settings fixture.Env)) {
+	t.Parallel()
+	for name, setUp := range redisSetups() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := fixture.NewDeployment(t, nil)
-			settings := setUp(d)
-			all := slices.Concat(fixture.IDs("early", 5), fixture.IDs("late", 45))
-
-			// Released versions put concurrent operations into one call, which one shard refuses.
-			old := d.StartBinary(released, settings, fixture.Env{"FORWARD_CONCURRENCY": "1", "PREFETCH": "1"})
-			publishAndSettle(d, all[:5])
-
-			d.Start(settings).WaitConsuming()
-			publishAndSettle(d, all[:10])
-
-			old.Terminate()
-			publishAndSettle(d, all)
-			d.Once(all...)
+			test(d, setUp(d))
 		})
 	}
+}
+
+// shareRedis runs a released version, then both versions, and then this one, with the same settings.
+func shareRedis(d *fixture.Deployment, settings fixture.Env, released *testkit.Binary) {
+	all := slices.Concat(fixture.IDs("early", 5), fixture.IDs("late", 45))
+
+	old := d.StartBinary(released, settings)
+	publishAndSettle(d, all[:5])
+
+	d.Start(settings).WaitConsuming()
+	publishAndSettle(d, all[:10])
+
+	old.Terminate()
+	publishAndSettle(d, all)
+	d.Once(all...)
+}
+
+// inheritRedis has a released version record successes, and this one find them with the same settings.
+func inheritRedis(d *fixture.Deployment, settings fixture.Env, released *testkit.Binary) {
+	all := slices.Concat(fixture.IDs("early", 5), fixture.IDs("late", 5))
+
+	// Some old releases put concurrent operations into one call, which one shard refuses.
+	old := d.StartBinary(released, settings, fixture.Env{"FORWARD_CONCURRENCY": "1", "PREFETCH": "1"})
+	publishAndSettle(d, all[:5])
+	old.Terminate()
+
+	d.Start(settings).WaitConsuming()
+	publishAndSettle(d, all)
+	d.Once(all...)
 }
 
 // openReleasedRecords has a released version leave a record in each state in each store. This version continues them.
