@@ -31,18 +31,24 @@ func (a *Attempt) grantExtraAttempt() {
 	}
 }
 
-// decideWithExtraAttempt decides about a claim that exceeds RETRY_MAX_ATTEMPTS. If a memo in the store grants exactly
-// this attempt, the limit is raised to include it.
-func (a *Attempt) decideWithExtraAttempt(r rules) (Decision, error) {
+// decideOnClaim decides what follows the attempt's claim. Before it gives up a message past RETRY_MAX_ATTEMPTS, it looks for
+// a memo that grants exactly this attempt.
+func (a *Attempt) decideOnClaim() (Decision, error) {
+	rules := a.rules()
+	decision := decideClaim(a.Claim, rules)
+
+	attempts := countedAttempts(a.Claim.Record)
+	if decision.Step != StepDeadLetter || attempts <= rules.retry.MaxAttempts {
+		return decision, nil
+	}
+
 	memo, err := a.deliverer.readMemo(extraAttemptMemo, a.Message.Key)
 	if err != nil {
 		return Decision{}, err
 	}
 
-	attempts := countedAttempts(a.Claim.Record)
-	granted := memo == attemptName(a.Claim.Record, attempts)
-	if granted {
-		r.retry.MaxAttempts = attempts
+	if memo == attemptName(a.Claim.Record, attempts) {
+		rules.retry.MaxAttempts = attempts
 	}
-	return decideClaim(a.Claim, r), nil
+	return decideClaim(a.Claim, rules), nil
 }
