@@ -80,10 +80,9 @@ func hasPlaceholder(text string) bool {
 
 // allowsRedirect reports whether any redirect means done.
 func (c *Config) allowsRedirect() bool {
-	outcomes := c.outcomes()
 
 	for status := http.StatusMultipleChoices; is3xx(status); status++ {
-		if outcomes.outcome(status) == Done {
+		if c.OutcomeOf(status) == Done {
 			return true
 		}
 	}

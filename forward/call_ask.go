@@ -29,7 +29,7 @@ func (c *Client) Ask(ctx context.Context, method, path string) (status int, head
 	request.Method = method
 	response, err := c.target.transport.RoundTrip(request)
 	if err != nil {
-		return 0, nil, nil, c.redact(c.explainScriptError(preferContextCause(ctx, err)))
+		return 0, nil, nil, c.redact(explainScriptError(preferContextCause(ctx, err)))
 	}
 	defer response.Body.Close()
 
@@ -47,7 +47,7 @@ func (c *Client) askHealth(ctx context.Context) (status int, header http.Header,
 	case err != nil:
 		return 0, nil, nil, err
 	case answer.err != nil:
-		return 0, nil, nil, c.redact(c.explainScriptError(answer.err))
+		return 0, nil, nil, c.redact(explainScriptError(answer.err))
 	case answer.hasFailText: // the status would hide this failure
 		return 0, nil, nil, c.healthError(ctx, answer)
 	}

@@ -27,7 +27,7 @@ func (e missingScriptError) Unwrap() error { return e.error }
 func (missingScriptError) MissingScript() {}
 
 // explainScriptError marks the error of a health check whose script is missing or has died. Other errors stay as they are.
-func (c *Client) explainScriptError(err error) error {
+func explainScriptError(err error) error {
 	switch {
 	case errors.Is(err, fastcgi.ErrScript):
 		return missingScriptError{err}

@@ -216,7 +216,7 @@ func (c *Client) healthError(ctx context.Context, answer healthAnswer) error {
 		if portErr := c.wrongPortError(ctx, answer.err); portErr != nil {
 			return portErr
 		}
-		return c.redact(fmt.Errorf("%s: %w", c.describeHealth(), c.explainScriptError(answer.err)))
+		return c.redact(fmt.Errorf("%s: %w", c.describeHealth(), explainScriptError(answer.err)))
 	}
 
 	wanted := c.config.CheckHealthStatus(answer.Status)

@@ -43,8 +43,7 @@ func (c *Config) checkLogin() (problems []error) {
 
 // checkLoginPage refuses settings under which the login page that answers an ended session would confirm work.
 func (c *Config) checkLoginPage() error {
-	outcomes := c.outcomes()
-	accepts200 := outcomes.outcome(http.StatusOK) == Done && !c.Batches() // the answer to a batch needs a list
+	accepts200 := c.OutcomeOf(http.StatusOK) == Done && !c.Batches() // the answer to a batch needs a list
 	if c.DoneText != "" || !accepts200 && !c.allowsRedirect() {
 		return nil
 	}

@@ -25,10 +25,6 @@ func (c *Config) checkQuery() (problems []error) {
 		problems = append(problems, errors.New("FORWARD_LOOKUP_BODY needs FORWARD_HEALTH_PATH: "+
 			"set it to a page of the service, because the database cannot show that the service is frozen"))
 	}
-	if c.Batches() || c.LongWork() {
-		problems = append(problems, errors.New("FORWARD_LOOKUP_BODY cannot be combined with FORWARD_BATCH or "+
-			"FORWARD_WORK_MAX: remove it, and let the service answer lookups with a status"))
-	}
 	if slices.Contains(c.QueryPlaceholders, "mark") && !c.SendsMark() {
 		problems = append(problems, errors.New("FORWARD_LOOKUP_BODY has {mark}, but no request has it: "+
 			"add {mark} to FORWARD_BODY ($mark in jq), in a field that the service stores"))

@@ -120,11 +120,8 @@ func (c *Config) ReloadBroker() (cfg BrokerConfig, err error) {
 		return c.BrokerConfig, nil
 	}
 
-	env := newEnvironment(c.environ())
-	env.decode(&cfg)
-	env.report(cfg.Validate()...)
-	if len(env.problems) > 0 {
-		return BrokerConfig{}, errors.New(strings.Join(Texts(env.problems), "; "))
+	if problems := loadPart(c.environ(), &cfg); len(problems) > 0 {
+		return BrokerConfig{}, errors.New(strings.Join(problems, "; "))
 	}
 	return cfg, nil
 }

@@ -25,11 +25,8 @@ const (
 
 // LoadAdmin reads only the settings of the admin API, for its client.
 func LoadAdmin(environ []string) (cfg AdminConfig, err error) {
-	env := newEnvironment(environ)
-	env.decode(&cfg)
-	env.report(cfg.Validate()...)
-	if len(env.problems) > 0 {
-		return cfg, Error{Problems: Texts(env.problems)}
+	if problems := loadPart(environ, &cfg); len(problems) > 0 {
+		return cfg, Error{Problems: problems}
 	}
 	return cfg, nil
 }

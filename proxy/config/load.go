@@ -62,6 +62,14 @@ func Parse(environ []string) (*Config, []Problem) {
 	return cfg, env.problems
 }
 
+// loadPart reads and validates one struct of settings, and ignores all others.
+func loadPart(environ []string, part interface{ Validate() []error }) (problems []string) {
+	env := newEnvironment(environ)
+	env.decode(part)
+	env.report(part.Validate()...)
+	return Texts(env.problems)
+}
+
 // loadProcess reads and validates the settings that apply to the whole process.
 func (c *Config) loadProcess(env *environment) {
 	_, publishes := env.Lookup("PUBLISH_TO")

@@ -67,8 +67,8 @@ func (c *Config) checkSourceNames(env *environment) {
 	c.queuesInJSON = IsJSONQueueList(value)
 
 	// One name in brackets is legal. Unless it is declared, a mistake shows as a missing queue.
-	mayDeclareMistake := c.RabbitMQDeclare && IsNameInBrackets(value)
-	c.queuesDamaged = !c.QueuesVerbatim && (IsDamagedJSON(value) || mayDeclareMistake)
+	mayDeclareMistake := c.RabbitMQDeclare && isNameInBrackets(value)
+	c.queuesDamaged = !c.QueuesVerbatim && (isDamagedJSON(value) || mayDeclareMistake)
 	if c.queuesDamaged {
 		c.warnOfDamagedList(env)
 	}

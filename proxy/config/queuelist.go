@@ -47,15 +47,15 @@ func parseJSON(value string) (names []string, isJSON bool) {
 // A shell removes the double quotes of a list that is not in single quotes, which leaves [a, b].
 var startOfDamagedJSON = regexp.MustCompile(`^\s*\[(\s*["']|[^\]]*,)`)
 
-// IsDamagedJSON reports whether a value was probably meant as a JSON list, but is none.
-func IsDamagedJSON(value string) bool {
+// isDamagedJSON reports whether a value was probably meant as a JSON list, but is none.
+func isDamagedJSON(value string) bool {
 	return startOfDamagedJSON.MatchString(value) && !IsJSONQueueList(value)
 }
 
 var inBrackets = regexp.MustCompile(`^\s*\[[^\]]*\]\s*$`)
 
-// IsNameInBrackets reports whether a value may be what a shell leaves of a JSON list with one name, such as [orders].
-func IsNameInBrackets(value string) bool {
+// isNameInBrackets reports whether a value may be what a shell leaves of a JSON list with one name, such as [orders].
+func isNameInBrackets(value string) bool {
 	return inBrackets.MatchString(value) && !json.Valid([]byte(value))
 }
 

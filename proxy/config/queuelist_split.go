@@ -88,15 +88,13 @@ func joinAll(names []string, exists QueueExists) (joined []string) {
 
 // joinWithNext returns the existing queue whose name consists of the name at an index, a comma and the next name, or "".
 func joinWithNext(names []string, at int, exists QueueExists) (string, error) {
-	const maxNameLength = 255 // the AMQP library would send a longer name cut short
-
 	if at < 0 || at+1 == len(names) {
 		return "", nil
 	}
 
 	for _, separator := range []string{", ", ","} {
 		whole := names[at] + separator + names[at+1]
-		if len(whole) > maxNameLength {
+		if len(whole) > maxQueueName { // the AMQP library would send it cut short
 			continue
 		}
 

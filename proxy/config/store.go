@@ -41,11 +41,8 @@ func (c *Config) reloadStore() (cfg dedup.Config, err error) {
 		return c.Dedup, nil
 	}
 
-	env := newEnvironment(c.environ())
-	env.decode(&cfg)
-	env.report(cfg.Validate()...)
-	if len(env.problems) > 0 {
-		return dedup.Config{}, Error{Problems: Texts(env.problems)}
+	if problems := loadPart(c.environ(), &cfg); len(problems) > 0 {
+		return dedup.Config{}, Error{Problems: problems}
 	}
 	return cfg, nil
 }
