@@ -18,7 +18,7 @@ const byteOrderMark = '\ufeff'
 // These match variables with any prefix.
 var (
 	refusesEmptyFile = regexp.MustCompile(`FORWARD_(LOGIN_(URL|BODY|HEADERS|PASSWORD|ANSWER)|LOOKUP_(BODY|HEADERS))$`)
-	// decidesSuccess only leads to a warning, because released versions start with an empty file.
+	// decidesSuccess only leads to a warning, because a replica that runs with an empty file must still start after an upgrade.
 	decidesSuccess = regexp.MustCompile(`FORWARD_(BODY|DONE_TEXT|FAIL_TEXT|LOOKUP_TEXT|STATUS_DONE)$`)
 	takesTemplate  = regexp.MustCompile(`FORWARD_(BODY|LOOKUP_BODY|LOGIN_BODY|LOGIN_ANSWER)$`)
 )

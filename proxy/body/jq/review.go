@@ -33,7 +33,7 @@ var (
 	wordBoundary = regexp.MustCompile(`\\[bB]`)
 )
 
-// Warnings returns the likely mistakes that do not prevent a start, because released versions accept them.
+// Warnings returns the likely mistakes that do not prevent a start, because a program with them may be in use.
 func (p *Program) Warnings() []string { return p.warnings }
 
 // Differences returns the places at which jq could give another result. A sound program can have those.

@@ -26,19 +26,4 @@
 //   - reply.go: a message whose caller waits for the answer.
 //
 // Features plug in through [Handler], [Resolver], [Outages], [Replies], [message.Position] and [service.Transport].
-//
-// # A page in the service's place
-//
-// A login or maintenance page can answer for the service, which is an unknown outcome. If FORWARD_ON_UNKNOWN sends the
-// message again, the page uses up an attempt only if it is the message's first unknown outcome. That one must count,
-// because it flags the repeats.
-//
-// If that was the last attempt, the replica notes one extra attempt in the store before it records the wait
-// (extra_attempt.go). That attempt is claimed and flagged like any other.
-//
-// # A race in observe mode
-//
-// Of two events that share an ID, the second can overtake a first that has failed, and have an unknown outcome itself.
-// The inbox may then skip the retry of the first, which gets no dead letter. The second gets a copy with the reason
-// conflict-unknown, or ends as another dead letter.
 package delivery

@@ -21,6 +21,10 @@ import (
 // A conflict gets no copy if the other message has only failed, or if it overtakes long work, or a retry that is just
 // starting on another replica. A replica that observes does not warn of another consumer on the queue.
 //
+// Of two events that share an ID, the second can overtake a first that has failed, and have an unknown outcome itself.
+// The inbox may then skip the retry of the first, which gets no dead letter. The second gets a copy with the reason
+// conflict-unknown, or ends as another dead letter.
+//
 // With several replicas, after a crash, a message with the same ID as an interrupted one can wait for FORWARD_TIMEOUT.
 // The command retry-now refuses in observe mode, because nothing would keep a message waiting.
 

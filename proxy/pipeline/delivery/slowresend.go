@@ -6,8 +6,8 @@ import "rabbitonce/forward"
 // wait, the resend waits for the same lock, and both requests are saved. The only sign of that is a resend that is slow
 // too. This file reports it, and changes no outcome.
 //
-// A service that always needs slowRequest or more shows that sign without a lock. The sign is missing if the lock ends
-// within slowRequest of the resend, or if the replica stops during the resend. The log names the resend in both cases.
+// A service that always needs 10 seconds or more shows that sign without a lock. The sign is missing if the lock ends
+// within 10 seconds of the resend, or if the replica stops during the resend. The log names the resend in both cases.
 
 // resendsAfterSlowRequest reports whether the attempt's request follows the wait for a late commit.
 //

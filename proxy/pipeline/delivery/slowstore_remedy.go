@@ -10,7 +10,7 @@ import (
 const useNearerStore = "use a store that is nearer or less busy"
 
 // tightestLimit finds the setting that allows the fewest claims at a time. It returns the share of that allowance that
-// one claim takes up, and the advice for an operator. requestShare is as in [Watch.NoteClaim].
+// one claim takes up, and the advice for an operator. requestShare is as in [SlowStoreWatch.NoteClaim].
 func tightestLimit(cfg *config.Queue, requestShare float64) (capacityShare float64, remedy string) {
 	if cfg.Forward.Rate > 0 {
 		return requestShare, useNearerStore + ", or add replicas: with FORWARD_RATE, a replica claims for one request at a time"

@@ -21,7 +21,7 @@ type DeadLetter struct {
 	FirstSeen  time.Time
 	KeepRecord bool // the dead record must stay, as after an unknown outcome
 	InDoubt    bool // see failure.ReasonName
-	NotFound   bool // see searched.NotFoundHeader
+	NotFound   bool // see republish.NotFoundHeader
 
 	OutcomesKnown bool // see OutcomesKnownHeader; set when the dead letter is published
 

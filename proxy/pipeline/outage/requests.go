@@ -87,21 +87,7 @@ func (w *Watch) noteSignOfLife() {
 }
 
 // Explain returns the likely cause of the answer to a request that started at began. If an outage could explain the
-// answer, it probes the service.
-//
-// The cause does not change the outcome from forward/answer_rules.go. After a 503, package delivery acts on both:
-//   - Defer: the message is retried after Retry-After or RETRY_BACKOFF, and dead-lettered only after RETRY_MAX_AGE. It
-//     uses up no attempt, and the brake ignores it.
-//   - Unknown: it counts as an attempt and towards the brake, and FORWARD_ON_UNKNOWN applies, as after a timeout.
-//   - CauseOutage: the queue is held as well, and the brake ignores the answer.
-//   - CauseHidden: only a message's first unknown outcome counts. It is then retried until RETRY_MAX_AGE.
-//
-// A batch of several may be half done. So its 503 is Unknown for each message, unless there is a Delivery-Action:
-// defer applies to each, and fail or reject sends each again alone. One that the body lists as done stays Unknown.
-//
-// A 503 in answer to the probe means that the service is down. The exception is a handler for jobs or batches that has
-// no health path and sends the 503 itself, as it should to a request that is neither. No probe is sent right after one
-// has passed, and a probe that seems misrouted or has proved wrong does not count.
+// answer, it probes the service. The cause never changes the answer's outcome.
 func (w *Watch) Explain(ctx context.Context, result forward.Result, began time.Time) delivery.Cause {
 	mayNameProxy := result.Server != "" || result.Outcome != forward.Done // in its Server header, or on an error page
 	if mayNameProxy {

@@ -8,20 +8,8 @@
 //     first claim, and the request is flagged.
 //   - The replica asks again before each later request, and before a dead letter.
 //
-// A search adds no operation to the claim protocol:
-//
-//   - It is tested on recent successes (witnesses). The store keeps five, as witness:DIGEST:0 to 4, named after the
-//     search's path, text and placeholders. Each replica merges them with its own. No claim depends on them.
-//   - Methods, templates and marks change no record. An answer that lacks FORWARD_DONE_TEXT is an ordinary unknown
-//     outcome.
-//   - After a slow request, the record is marked dead at once. Its message searches without a claim, which leads to
-//     the operation succeed, or after a delay to the dead letter. Under ORDERING, the operation wait gets that delay
-//     instead. A takeover whose search finds nothing is released until the delay is over, because the lost holder could
-//     not record it (delivery/slowrequest.go).
-//   - The copies of a message count its doubtful rejections in the store, as rejected:DIGEST. If that count is lost,
-//     the message only gets more attempts (delivery/doubtful.go).
-//   - A correction that conflicts with the dead record of its own dead-id claims again, without comparing fingerprints.
-//     So the record keeps ever-unknown, and stops the original's duplicates meanwhile (delivery/correction.go).
+// A search adds no operation to the claim protocol. Package search has its controls, and package delivery its rules for slow
+// requests, doubtful rejections and corrections.
 //
 // Some settings send messages without deduplication. After an unknown outcome, such a message is dead-lettered without
 // a lookup.

@@ -12,7 +12,7 @@ import (
 // Lookup is the delivery.Resolver that asks FORWARD_LOOKUP_URL.
 type Lookup struct {
 	Service      *service.Service
-	ReadsOwnItem bool // see package ownitem
+	ReadsOwnItem bool // see forward.LooksUpOwnItem
 }
 
 // Resolve asks the service whether the work for the message's ID was done.
