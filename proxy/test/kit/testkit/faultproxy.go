@@ -204,7 +204,7 @@ func (p *FaultProxy) serve(client *net.TCPConn) {
 func (p *FaultProxy) showFirst(client *net.TCPConn) {
 	_ = client.SetReadDeadline(time.Now().Add(time.Second))
 	chunk := make([]byte, chunkSize)
-	n, _ := client.Read(chunk)
+	n, _ := readPastKnock(client, chunk) //nolint:errcheck // the watchers see whatever has arrived
 	units := p.protocol.splitters()[ToServer].split(chunk[:n])
 	p.show(units) // ToServer is the zero value of their direction
 }
