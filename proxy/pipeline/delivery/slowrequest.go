@@ -26,18 +26,13 @@ import (
 // as done.
 //
 // No error shortens the wait before a search, because a gateway can fail promptly while the work goes on.
-const (
-	// After a slow request, the record waits extraTimeouts times FORWARD_TIMEOUT past the deadline, at most maxExtraWait.
-	extraTimeouts = 3
-	maxExtraWait  = 3 * time.Minute
-)
 
 // extraWait returns how long a late commit is awaited past the deadline of a slow request. It is 0 if no search follows.
 func (d *Deliverer) extraWait() time.Duration {
 	if !d.Cfg.Forward.Searches() || d.Cfg.Dedup.Mode == dedup.ModeObserve {
 		return 0
 	}
-	return min(extraTimeouts*d.Cfg.Forward.Timeout, maxExtraWait)
+	return d.Cfg.Forward.LateCommitWait()
 }
 
 // mayCommitLate reports whether the attempt's request was slow, and a search can find what it commits later.
