@@ -37,7 +37,7 @@ func (o *Operator) Deletions(ctx context.Context) (deletions []string) {
 
 	for _, danger := range verdict.Dangers {
 		if danger.Queue == o.queue.Name && deletesMessages(danger.Key) {
-			deletions = append(deletions, danger.Error())
+			deletions = append(deletions, danger.What)
 		}
 	}
 	return deletions
