@@ -8,10 +8,10 @@ import (
 const RetryAfterLock = "the search has not found its work, but a slow request can still save it. " +
 	"Retry it only once the lock or stall in the service is over. The retry searches first, but cannot see a request that still waits"
 
-// RetryIfNotFound is the advice for several unknown outcomes of a queue with a search.
-const RetryIfNotFound = "If the error says that the search has not found the work, " +
-	"retry only once the lock or stall in the service is over. " +
-	"The retry searches first, but cannot see a request that still waits."
+// RetryIfNotFound is the advice for unknown outcomes whose work a search has not found.
+const RetryIfNotFound = "The search has not found the work, but cannot see a request that still waits. " +
+	"So retry only once the lock or stall in the service is over. " +
+	"If there is work outside the database, such as a charge, finish the rest by hand and mark it as done instead."
 
 // LookInTheService is the first step with a dead letter whose outcome is unknown. A request can outlive its timeout, and
 // a commit even the service's process, so an early look may miss work that is saved later.
