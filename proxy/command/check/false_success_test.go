@@ -169,14 +169,14 @@ func TestEvery2xxIsOfferedOnlyForAnErrorThatMayBeAnEcho(t *testing.T) {
 }
 
 func TestAHealthPathThatNeedsTheDatabaseIsSuggested(t *testing.T) {
-	const limit = "check cannot tell whether a path needs it"
+	const limit = "makes dead letters"
 
 	without := checkAnswering(t, 404, "", "", Options{})
-	must.Contain(t, without.String(), "let FORWARD_HEALTH_PATH name a route that fails while the database is down", limit)
+	must.Contain(t, without.String(), "let FORWARD_HEALTH_PATH name a route that fails while that database is down", limit)
 	must.Equal(t, "warns", false, without.Worst > levelInfo)
 
 	with := checkAnswering(t, 200, "", "FORWARD_HEALTH_PATH=/health", Options{}).String()
-	must.Contain(t, with, "unless FORWARD_HEALTH_PATH needs the service's database", limit)
+	must.Contain(t, with, "FORWARD_HEALTH_PATH must fail while the service's database is down", "a test system", limit)
 
 	must.Omit(t, checkAnswering(t, 404, "", "FORWARD_ON_UNKNOWN=retry", Options{}).String(), limit)
 }

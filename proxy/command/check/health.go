@@ -3,15 +3,10 @@ package check
 import "rabbitonce/forward"
 
 const (
-	requireDatabaseHealth = "without a health path that needs the service's database, each restart of that database " +
-		"makes dead letters. To hold the queue instead, let FORWARD_HEALTH_PATH name a route that fails while the database is down. " +
-		healthIsUnproven
-
-	doubtDatabaseHealth = "unless FORWARD_HEALTH_PATH needs the service's database, each restart of that database " +
-		"makes dead letters. " + healthIsUnproven
-
-	healthIsUnproven = "check cannot tell whether a path needs it, and many a stock /health does not: " +
-		"stop the database of a test system, and see that the path fails"
+	requireDatabaseHealth = "each restart of the service's database makes dead letters. " +
+		"To hold the queue instead, let FORWARD_HEALTH_PATH name a route that fails while that database is down"
+	doubtDatabaseHealth = "FORWARD_HEALTH_PATH must fail while the service's database is down, or each restart of that database " +
+		"makes dead letters. Many a stock /health does not: stop the database of a test system, and see that the path fails"
 )
 
 // suggestDatabaseHealth is for queues whose unknown outcomes wait for an operator. It is no warning, because a service

@@ -89,18 +89,26 @@ func judgeQueueState(queue string, state admin.FailuresAnswer) (findings []findi
 	}
 	for _, notice := range notices {
 		if needsAttention(notice) {
-			warning := subject.warn(describeNotice(notice), noRemedy).advise(notice.RemedyFor(queue))
+			warning := subject.warn(describeNotice(notice), noRemedy).advise(adviceOf(notice, queue))
 			if cannotBind(notice) {
-				warning = subject.fail(describeNotice(notice), noRemedy).advise(notice.RemedyFor(queue))
+				warning = subject.fail(describeNotice(notice), noRemedy).advise(adviceOf(notice, queue))
 			}
 			warning.headline = remedy.Prose(notice.What)
 			warning.quotesProcess = notice.Said != ""
 			findings = append(findings, warning)
 		} else {
-			findings = append(findings, subject.info("%s. %s", describeNotice(notice), notice.RemedyFor(queue)))
+			findings = append(findings, subject.info("%s. %s", describeNotice(notice), adviceOf(notice, queue)))
 		}
 	}
 	return findings
+}
+
+// adviceOf returns a notice's remedy and its page. A command stays last, so that it can be copied.
+func adviceOf(n status.Notice, queue string) remedy.Text {
+	if n.Page != "" && n.Command == "" {
+		n.Remedy += " See " + remedy.Prose(n.Page)
+	}
+	return n.RemedyFor(queue)
 }
 
 // describeNotice returns a notice's headline (What) and its error text (Said) in one line. If the error text begins

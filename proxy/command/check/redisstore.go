@@ -19,7 +19,7 @@ func checkRedisStore(ctx context.Context, cfg *config.Config, store *dedup.Store
 	if probeErr != nil {
 		findings = append(findings, storeFailure(ctx, probeErr))
 	} else {
-		findings = append(findings, storeSubject.ok(acceptsClaims))
+		findings = append(findings, acceptsClaims())
 	}
 
 	servers, err := store.Examine(ctx)

@@ -17,7 +17,7 @@ func allowForInvalidSample(verdict finding, result forward.Result, client *forwa
 	case result.Status == http.StatusForbidden && result.Outcome == forward.Fail:
 		proposal := fmt.Sprintf("But if a valid sample passes, 403 is how the service refuses this one: set FORWARD_STATUS_REJECT=%s, "+
 			"so that such a message becomes a dead letter at once", rejectListWith(result.Status, client, cfg))
-		verdict.Remedy += ". " + remedy.Prose(withoutOverlap(proposal, result.Status, client, cfg))
+		verdict.Remedy += ". " + remedy.Prose(proposal)
 	case mayBeRefusal(result):
 		verdict.Remedy += ". But " + invalidOnPurpose
 	}

@@ -3,14 +3,13 @@ package check
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"rabbitonce/proxy/output/remedy"
 )
 
 // dropRepeats removes what the result of another check has said already, or has shown not to apply.
 func dropRepeats(findings []finding) []finding {
-	storeAccepts := slices.ContainsFunc(findings, func(f finding) bool { return f.Message == acceptsClaims })
+	storeAccepts := slices.ContainsFunc(findings, func(f finding) bool { return f.showsStoreAccepts })
 	anyFails := slices.ContainsFunc(findings, func(f finding) bool { return f.Level == levelFail })
 
 	var kept []finding
@@ -38,10 +37,8 @@ func dropRepeats(findings []finding) []finding {
 			queuesRewrittenAt = cmp.Or(queuesRewrittenAt, f.Subject)
 		}
 
-		isQuoted := func(earlier finding) bool {
-			return earlier.Level == levelFail && strings.Contains(f.Message.String(), earlier.Message.String())
-		}
-		if f.headline != "" && slices.ContainsFunc(kept, isQuoted) {
+		// The failure comes first, and the process has probably met the same error.
+		if f.headline != "" && f.Level != levelFail && anyFails {
 			f.Message = f.headline
 		}
 		kept = append(kept, f)

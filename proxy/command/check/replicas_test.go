@@ -16,7 +16,7 @@ func TestAnUnreadablePauseIsLeftOutOnlyIfTheCheckOfTheStoreHasFailed(t *testing.
 	cfg, _ := config.Parse([]string{"QUEUES=orders", "RABBITMQ_URL=amqp://broker", "REDIS_URL=unix://" + missingSocket})
 	unreadable := checkReplicas(t.Context(), cfg)
 
-	afterSuccess := dropRepeats(append([]finding{storeSubject.ok(acceptsClaims)}, unreadable...))
+	afterSuccess := dropRepeats(append([]finding{acceptsClaims()}, unreadable...))
 	if last := afterSuccess[len(afterSuccess)-1]; last.Level != levelFail || !strings.HasPrefix(last.Message.String(), "no message is sent") {
 		t.Errorf("beside a store that accepts claims: %+v, want a failure", afterSuccess)
 	}

@@ -82,12 +82,13 @@ type finding struct {
 	madeAt time.Time // set if the finding can quote an error, for reportCutOff
 
 	// For dropRepeats:
-	headline       remedy.Text // Message without the error that it quotes
-	ifOthersOn     string      // the finding matters only if this queue has consumers other than the replicas
-	onlyReplicasOn string      // the finding shows that this queue has no such consumers
-	ifStoreAccepts bool        // the finding matters only if the store accepts claims
-	rewritesQueues bool        // the remedy is a new value for all of QUEUES
-	asksForTime    bool        // the finding warns that --timeout was too short
+	headline          remedy.Text // Message without the error that it quotes
+	ifOthersOn        string      // the finding matters only if this queue has consumers other than the replicas
+	onlyReplicasOn    string      // the finding shows that this queue has no such consumers
+	ifStoreAccepts    bool        // the finding matters only if the store accepts claims
+	showsStoreAccepts bool        // the finding is that of acceptsClaims
+	rewritesQueues    bool        // the remedy is a new value for all of QUEUES
+	asksForTime       bool        // the finding warns that --timeout was too short
 }
 
 // advise returns the finding with a remedy that contains commands.

@@ -32,15 +32,16 @@ func formatStatuses(statuses []int) string {
 	return strings.Join(ranges, ",")
 }
 
-// withoutOverlap completes a remedy that moves a status to another list, because lists must not overlap.
+// withoutOverlap completes the remedy for a status that the settings list as no success, because lists must not overlap.
 func withoutOverlap(remedy string, status int, client *forward.Client, cfg *forward.Config) string {
 	outcome := client.OutcomeOf(status)
-	if !strings.Contains(remedy, "FORWARD_STATUS_") || !cfg.ListsStatus(status) || outcome == forward.Done {
+	isPlainRefusal := outcome == forward.Reject && status >= http.StatusBadRequest // it is in the right list
+	if remedy == noRemedy || !cfg.ListsStatus(status) || outcome == forward.Done || isPlainRefusal {
 		return remedy
 	}
 
 	list := "FORWARD_STATUS_" + strings.ToUpper(outcome.String())
-	return fmt.Sprintf("%s. When you list %d elsewhere, take it out of %s", remedy, status, list)
+	return fmt.Sprintf("%s. If you list %d elsewhere, take it out of %s", remedy, status, list)
 }
 
 // noteProxyResends is no warning, because nothing shows how nginx is configured.

@@ -38,7 +38,7 @@ func checkSQLStore(ctx context.Context, cfg *config.Config, store *dedup.Store, 
 	subject := findingSubject("store " + report.Hosts)
 	server := dedup.Server{RoundTrip: report.RoundTrip, Ahead: report.Ahead}
 	findings := []finding{
-		storeSubject.ok(acceptsClaims),
+		acceptsClaims(),
 		subject.ok("%s %s, primary, %s, %s", report.Product, report.Version, describeTiming(server), transport),
 	}
 

@@ -14,11 +14,16 @@ const (
 	slowRoundTrip = 20 * time.Millisecond
 	maxClockSkew  = time.Minute // skew only distorts the times in dead letters and in `inspect`
 
-	storeSubject  = findingSubject("store")
-	acceptsClaims = "accepts claims and results"
+	storeSubject = findingSubject("store")
 
 	slowStoreRemedy = "use a store that is nearer, or raise FORWARD_CONCURRENCY as long as the service has idle workers"
 )
+
+func acceptsClaims() finding {
+	accepts := storeSubject.ok("accepts claims and results")
+	accepts.showsStoreAccepts = true
+	return accepts
+}
 
 // checkStore checks that the store accepts claims, and how its servers are configured. rate is the expected number of
 // messages a second, or 0 if unknown.
