@@ -29,10 +29,10 @@ func lossText(marker dedup.Marker, retention time.Duration) string {
 	return fmt.Sprintf("the store lost records (%s), which was noticed at %s", marker.Cause, noticedAt)
 }
 
-// lossReason returns a further item for the list of explainNoRecord if the store may have lost the record, or "".
+// lossReason returns a line to follow explainNoRecord if the store may have lost the record, or "".
 func lossReason(marker dedup.Marker, retention time.Duration) string {
 	if text := lossText(marker, retention); text != "" {
-		return "\n  - It may have been processed, but " + text + "."
+		return "\nIt may have been processed, but " + text + "."
 	}
 
 	// The store has lost nothing since marker.Since. If that is longer ago than the retention, any record that it
@@ -42,6 +42,5 @@ func lossReason(marker dedup.Marker, retention time.Duration) string {
 		return ""
 	}
 
-	return "\n  - The store is known to have kept its records only since " + marker.Since.UTC().Format(time.RFC3339) +
-		". That is normal after the first start or an upgrade. Otherwise it lost them while no replica was running."
+	return "\nThe store's records begin at " + marker.Since.UTC().Format(time.RFC3339) + ", after a first start or a loss."
 }

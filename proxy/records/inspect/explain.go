@@ -8,7 +8,6 @@ import (
 
 	"rabbitonce/dedup"
 	"rabbitonce/forward"
-	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/output/remedy"
@@ -19,8 +18,12 @@ import (
 func locate(q config.Queue, record dedup.Record, now time.Time) string {
 	switch record.State {
 	case dedup.StateDone:
-		return "acknowledged, so in no queue. Until the record expires, a duplicate is acknowledged without a request"
+		return "finished. Until the record expires, a duplicate is acknowledged without a request"
 	case dedup.StateDead:
+		if until := searchedUntil(q, record); now.Before(until) {
+			return "waiting for a search, because a slow request can still save its work. Unless the search finds it, " +
+				"it goes to " + deadLetterLocation(q) + " by " + until.UTC().Format(time.RFC3339)
+		}
 		return locateDead(q, record, now)
 	case dedup.StateProcessing:
 		if q.Forward.LongWork() {
@@ -34,10 +37,23 @@ func locate(q config.Queue, record dedup.Record, now time.Time) string {
 		return locateWaiting(q) + ". It is claimed again when it is due"
 	}
 
-	inspectCommand := output.Command("inspect", []string{q.Name})
-	return locateWaiting(q) + ". It is due and is claimed on delivery. Otherwise, check that a replica is consuming, " +
-		"that the brake is off (`" + inspectCommand + "`), and that the message is still in one of these queues. " +
-		"If it has an expiration and its replica has ended, it may have expired: then publish it again"
+	return locateWaiting(q) + ". It is due. " + ifNothingHappens(q)
+}
+
+// ifNothingHappens is the step for a message that a replica should claim soon.
+func ifNothingHappens(q config.Queue) string {
+	return "If nothing happens, see `" + output.Command("inspect", []string{q.Name}) + "`. " +
+		"A message that is in no queue any more may have expired: publish it again with the same ID"
+}
+
+// searchedUntil returns until when the replicas hold back the dead letter of a record, in order to search for its work. It
+// is zero if they do not: see pipeline/delivery/slowrequest.go.
+func searchedUntil(q config.Queue, record dedup.Record) time.Time {
+	isUnknown := record.State == dedup.StateDead && record.Reason == dedup.ReasonUnknownOutcome
+	if !isUnknown || !q.Forward.Searches() || q.Ordering.Enabled() {
+		return time.Time{}
+	}
+	return record.NotBefore.Add(q.Forward.LateCommitWait())
 }
 
 // locateProcessing explains where a claimed message is: during its lease, until its request's deadline, or after both.
@@ -45,17 +61,15 @@ func locateProcessing(q config.Queue, record dedup.Record, now time.Time) string
 	switch {
 	case now.Before(record.LeaseUntil):
 		return "unacknowledged in " + q.Name + ": in flight in a replica, or next to be sent. " +
-			"The replica renews the lease. " +
-			"If it was killed, the message is claimed again after the lease and the request deadline"
+			"If that replica was killed, the message is claimed again after the lease and the request deadline"
 
 	case now.Before(record.Deadline):
-		return "unacknowledged in " + q.Name + ". Its replica is gone or cannot reach the store. " +
+		return "unacknowledged in " + q.Name + ". Its lease has ended without a result. " +
 			"The request may still be in flight, so nothing happens before its deadline"
 
 	default:
-		return "in " + q.Name + ". Its replica is gone. " +
-			"The next claim " + describeTakeover(q) + ". " +
-			"Otherwise, check that a replica is consuming. If the message has an expiration, it may have expired"
+		return "in " + q.Name + ". Its lease and its request deadline have ended without a result. " +
+			"The next claim " + describeTakeover(q) + ". " + ifNothingHappens(q)
 	}
 }
 
@@ -86,22 +100,15 @@ func locateJob(q config.Queue, record dedup.Record, now time.Time) string {
 
 	return where + ". Its job is silent, but can still report. " +
 		"The next claim " + describeTakeover(q) +
-		". Otherwise, check that a replica is consuming and has a free job slot"
+		". That needs a replica with a free job slot"
 }
 
-// locateWaiting lists the places in which a message of q can wait for a retry.
+// locateWaiting says where a message of q can wait for a retry.
 func locateWaiting(q config.Queue) string {
 	if q.Ordering.Enabled() {
 		return "unacknowledged in " + q.Name + ", held by a replica (ORDERING)"
 	}
-
-	var names []string
-	for _, waitQueue := range broker.WaitQueues(&q) {
-		names = append(names, waitQueue.Queue)
-	}
-
-	return fmt.Sprintf("held unacknowledged by a replica, in a wait queue (%s), or back in %s",
-		strings.Join(names, ", "), q.Name)
+	return "in a replica, in a wait queue, or back in " + q.Name
 }
 
 // locateDead explains where a dead-lettered message is. After an unknown outcome the record is kept, so the text then
@@ -112,7 +119,7 @@ func locateDead(q config.Queue, record dedup.Record, now time.Time) string {
 		where = "rejected, or about to be: routed by " + deadLetterLocation(q) + ", or dropped if there is none"
 		restriction = ". While this record exists, it is dead-lettered again if it is put back"
 	} else {
-		where = fmt.Sprintf("in %s with x-rabbitonce-dead-id %s, or on its way there", q.DeadLetterQueue, record.DeadID)
+		where = "in " + q.DeadLetterQueue + ", or on its way there"
 		restriction = ", unless it was deleted. Only that dead letter can be retried: a duplicate becomes a dead letter too"
 	}
 
@@ -166,15 +173,11 @@ func (r RecordInfo) Commands(q config.Queue) []remedy.Text {
 	return commands
 }
 
-// explainNoRecord lists the reasons why the store may have no record of a message ID.
+// explainNoRecord says what the lack of a record means.
 func explainNoRecord(q config.Queue) string {
-	return fmt.Sprintf(`Records are found only by the whole ID, compared byte for byte.
-A message with this ID would be processed as if it were new. Possible reasons:
-  - It was never claimed for this queue: it is still queued, another consumer has it, or its ID differs.
-  - Its record expired, DEDUP_RETENTION (%s) after the last change.
-  - It was dead-lettered without an unknown outcome, which deletes the record. It is then in %s, unless it was discarded.
-  - Its claim was released before a request started (shutdown, service unreachable), and it is in %s.`,
-		config.ShortDuration(q.Dedup.Retention), deadLetterLocation(q), q.Name)
+	return fmt.Sprintf("Records are found only by the whole ID. A message with this ID would be processed as if it were new.\n"+
+		"There is no record before the first request, after a dead letter with a known outcome (see %s), or %s after a success.",
+		deadLetterLocation(q), config.ShortDuration(q.Dedup.Retention))
 }
 
 // deadLetterLocation names where the dead letters of q go, for use in a sentence.

@@ -24,7 +24,7 @@ func TestLocationFollowsTheSettings(t *testing.T) {
 		"unknown":           {"DEADLETTER_MODE=queue", unknown, "a duplicate becomes a dead letter too", "forget"},
 		"crashed":           {"FORWARD_ON_UNKNOWN=deadletter", expired, "makes it a dead letter", "sends it again"},
 		"crashed, retry":    {"FORWARD_ON_UNKNOWN=retry", expired, "sends it again", "dead letter"},
-		"in order":          {"ORDERING=queue", waiting, "(ORDERING)", "orders.wait"},
+		"in order":          {"ORDERING=queue", waiting, "(ORDERING)", "wait queue"},
 	} {
 		q := configtest.Load(t, configtest.Env("FORWARD_ON_UNKNOWN=retry", c.setting)).Queues[0]
 		if where := locate(q, c.record, storeTime()); !strings.Contains(where, c.word) || strings.Contains(where, c.not) {

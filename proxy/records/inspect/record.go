@@ -62,7 +62,12 @@ func describe(q config.Queue, messageID string, stored entry) RecordInfo {
 
 	info.setCommonFields(q, stored.sighting)
 	info.setStateFields(stored.sighting)
-	if record := stored.sighting.Record; record.State == dedup.StateDead {
+
+	record := stored.sighting.Record
+	switch {
+	case stored.sighting.Now.Before(searchedUntil(q, record)):
+		info.LastOutcome = "unknown"
+	case record.State == dedup.StateDead:
 		info.ToDo = deadLetterRemedy(q, messageID, record, stored.inMemory)
 	}
 	return info
@@ -138,7 +143,7 @@ func lastOutcome(record dedup.Record) string {
 	switch record.State {
 	case dedup.StateDone:
 		if record.Status == 0 {
-			return "done, without a recorded status: an operator has marked it as done, or a search, a lookup or a report has shown the work"
+			return "done, without a recorded status: marked by an operator, or shown by a search, a lookup or a report"
 		}
 		return fmt.Sprintf("done, HTTP status %d", record.Status)
 	case dedup.StateDead:

@@ -48,17 +48,17 @@ func TestRecordText(t *testing.T) {
 		},
 		"waiting": {
 			dedup.Record{State: dedup.StateWaiting, Attempts: 2, Deferred: 2, NotBefore: now.Add(90 * time.Second)},
-			[]string{"last outcome     deferred", "in 1m30s", "orders.wait.30s, orders.wait.2m, orders.wait.10m", "when it is due"},
-			[]string{"a replica is consuming"},
+			[]string{"last outcome     deferred", "in 1m30s", "in a wait queue", "when it is due"},
+			[]string{"If nothing happens"},
 		},
 		"overdue": {
 			dedup.Record{State: dedup.StateWaiting, Attempts: 1, Unknown: 1, EverUnknown: true, NotBefore: now.Add(-time.Second)},
-			[]string{"last outcome     unknown", "It is due", "a replica is consuming", "may have expired"},
+			[]string{"last outcome     unknown", "It is due", "`rabbitonce inspect orders`", "may have expired"},
 			nil,
 		},
 		"done": {
 			dedup.Record{State: dedup.StateDone, Attempts: 2, At: now.Add(-time.Hour), Status: 201},
-			[]string{"done, HTTP status 201", "1h0m0s ago", "in no queue", "a record lives for 96h"},
+			[]string{"done, HTTP status 201", "1h0m0s ago", "finished. Until", "a record lives for 96h"},
 			[]string{"dead", "lease", "to do"},
 		},
 		"done, recorded late": {

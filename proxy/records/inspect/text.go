@@ -50,7 +50,7 @@ func (r RecordInfo) writeTimeline(out *fieldWriter, q config.Queue) {
 
 	out.timeField("first claimed", r.FirstClaimed, noSuffix)
 	if r.HeldBy != "" {
-		out.field("held by", "replica "+r.HeldBy+` (the name in its /status and its log line "started")`)
+		out.field("held by", "replica "+r.HeldBy)
 	}
 	out.timeField("lease until", r.LeaseUntil, noSuffix)
 	out.timeField("request until", r.RequestDeadline, " at the latest")
