@@ -53,7 +53,7 @@ func (r *Report) addAnswers(answers replicas.RetryAnswers) {
 	r.paused = answers.Paused
 
 	if len(answers.Silent) > 0 {
-		r.notef("these replicas have not confirmed the request, and may be gone or cut off from the store: %s",
+		r.notef("these replicas have not confirmed the request: %s",
 			hostsOf(answers.Silent))
 	}
 }
@@ -110,14 +110,25 @@ func hostsOf(list []status.Replica) string {
 	return strings.Join(hosts, ", ")
 }
 
-// Headline says how many retries were brought forward.
+// Headline says what was done. Messages that wait in a replica are not counted, so 0 would read like a failure.
 func (r *Report) Headline() string {
+	if r.onlyEndedWaits() {
+		return r.describeReplicas()
+	}
 	return output.Plural(r.BroughtForward, "message") + " brought forward from wait queues"
 }
 
+func (r *Report) onlyEndedWaits() bool { return r.BroughtForward == 0 && r.Replicas > 0 }
+
+func (r *Report) describeReplicas() string {
+	return "any pause of the brake, and the waits of failed messages, are ended in " + output.Plural(r.Replicas, "replica")
+}
+
 // Details says what else was done, and what still waits.
-func (r *Report) Details() []string {
-	lines := []string{"replicas that have ended the brake's pause, and the waits in their process: " + output.Number(r.Replicas)}
+func (r *Report) Details() (lines []string) {
+	if r.Replicas > 0 && !r.onlyEndedWaits() {
+		lines = append(lines, r.describeReplicas())
+	}
 
 	for _, kept := range []struct {
 		count int

@@ -181,7 +181,7 @@ func TestTheReportSaysWhyNothingIsSent(t *testing.T) {
 		}, "rabbitonce resume orders --all-replicas"},
 		{"cut off", func(_ *testing.T, w *world.World, r *world.Replica) {
 			w.SetStore(world.StoreDown, r.Name)
-		}, "have not confirmed the request, and may be gone or cut off from the store: replica"},
+		}, "have not confirmed the request: replica"},
 	} {
 		world.RunCase(t, c.name, withLongWaits(), func(t *testing.T, w *world.World) {
 			replica := w.Start("replica")

@@ -120,7 +120,7 @@ func TestRetryNowBesideThePreviousRelease(t *testing.T) {
 	s.Start(hourLongWaits).WaitConsuming()
 
 	must.Contain(t, s.output(s.startCommand(), 0),
-		"40 messages brought forward", "the waits in their process: 2",
+		"40 messages brought forward", "are ended in 2 replicas",
 		"may have named the time: 2", "had an unknown outcome: 2")
 
 	s.Answered(retries...)
@@ -229,7 +229,7 @@ func TestCancellingAWrongBatch(t *testing.T) {
 			s.Must(err)
 		}
 		run("resume", s.Queue, "--all-replicas")
-		must.Contain(t, s.output(s.startCommand(), 0), ": 0 messages brought forward")
+		must.Omit(t, s.output(s.startCommand(), 0), "brought forward")
 
 		run("forget", s.Queue, wrong[0])
 		for _, id := range wrong[:2] {
