@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/command/terminal"
 	"rabbitonce/proxy/deadletters"
 	"rabbitonce/proxy/deadletters/letter"
@@ -311,6 +312,9 @@ func (c *deadLetterCall) printNotices(scan deadletters.Scan) {
 	}
 	for _, leftOut := range scan.LeftOut {
 		c.printNote(leftOut.NoticeFor(output.OnCommandLine))
+	}
+	if slices.ContainsFunc(scan.LeftOut, letter.LeftOut.IsUnknownOutcome) {
+		c.printNote("To decide about the unknown outcomes: " + c.commandFor("list", "--reason", dedup.ReasonUnknownOutcome.String()))
 	}
 	c.printListReport(scan.List)
 	if scan.RecordProblem != "" {

@@ -15,6 +15,8 @@ import (
 	"rabbitonce/proxy/deadletters"
 	"rabbitonce/proxy/deadletters/letter"
 	"rabbitonce/proxy/output"
+	"rabbitonce/proxy/output/remedy"
+	"rabbitonce/proxy/status"
 )
 
 // guardFunc narrows a selection to the dead letters for which an action is safe.
@@ -273,12 +275,25 @@ func setupRetryAction(flags *flag.FlagSet) action {
 			result, err := send(ctx, selected.Names, rate(c.queue.DefaultRate()), c.printProgress)
 			if result.Changed > 0 {
 				result.Notes = append(result.Notes, "Any that fail again return as dead letters. To check: "+c.commandFor("groups"))
+				result.Notes = append(result.Notes, c.noteHold(ctx)...)
 			}
 			return result, c.queue.AdviseRerun(c.selector, began, result, err)
 		},
 	}
 	retry.review = retry.reviewRest
 	return retry.declare(flags)
+}
+
+// noteHold says if the replica at ADMIN_ADDR holds the retried messages back, as its brake does.
+func (c *deadLetterCall) noteHold(ctx context.Context) []string {
+	state, err := c.askReplica(ctx, c.queue.Name(), glanceTimeout)
+	i := slices.IndexFunc(state.Notices, status.Notice.HoldsMessages)
+	if err != nil || i < 0 {
+		return nil
+	}
+
+	details := c.pasteable(remedy.Command("inspect", []string{c.queue.Name()}))
+	return []string{"They may wait in the queue. " + output.Sentence(state.Notices[i].What) + " For the remedy: " + details}
 }
 
 // reviewRest shows what a retry with --except rests on, and asks.
@@ -312,8 +327,8 @@ func doneAction() Command {
 		Short:     "record that the service did the work, after an unknown outcome",
 		Long: "Records the success in the store, so that later duplicates are skipped, " +
 			"and then removes the dead letter.\nLists the dead letters and asks first. Writes a backup, and prints how to undo it.\n\n" +
-			"To settle many by one query, begin with list --by PLACE --values. With --by, it refuses several types or routing keys at once,\n" +
-			"and leaves out different events that have one value.",
+			"To compare many with your database, begin with list --by PLACE --values.\n" +
+			"With --by, it refuses several types or routing keys at once, and leaves out different events that have one value.",
 		setup: setupDoneAction,
 	}
 }

@@ -78,7 +78,7 @@ func importAction() Command {
 		Short:     "add the dead letters of an export or a backup",
 		Long: "They go to the dead-letter queue, not to the service. Those that are there already are skipped. " +
 			"FILE - is standard input.\n" +
-			"Fails if an unknown outcome among them is still marked as done, and prints how to undo that.",
+			"Leaves out those that are marked as done. It then fails, and prints how to undo that.",
 		setup: setupImportAction,
 	}
 }
@@ -113,7 +113,7 @@ func runImport(ctx context.Context, c *deadLetterCall, undo deadletters.Period) 
 		result, err = c.queue.Import(ctx, input, c.printProgress)
 	} else {
 		result, err = undoDone(ctx, c, input, undo)
-		text = fmt.Sprintf("successes forgotten: %d\n", result.Forgotten)
+		text = forgottenText(result.Forgotten)
 	}
 
 	text += fmt.Sprintf("imported: %d\nalready there: %d\n", result.Imported, result.Present)
@@ -129,6 +129,13 @@ func runImport(ctx context.Context, c *deadLetterCall, undo deadletters.Period) 
 		err = fmt.Errorf("%w. %s", err, c.undoStep(stillDone.Recorded))
 	}
 	return errors.Join(err, printErr)
+}
+
+func forgottenText(count int) string {
+	if count == 0 {
+		return "nothing was undone: the store has no success of theirs from that period\n"
+	}
+	return fmt.Sprintf("successes forgotten: %d\n", count)
 }
 
 // undoStep leads to the import of the same dead letters that forgets the successes of a period.

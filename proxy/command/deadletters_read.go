@@ -79,7 +79,10 @@ func (c *deadLetterCall) printGroupTable(overview deadletters.Overview) error {
 	}
 	c.printf("\nList a group: %s\n", c.commandFor("list", "--group", overview.Groups[0].Key))
 	c.printSucceeded(overview.Succeeded)
-	c.printHowToDecide(overview.Undecided)
+	if overview.Undecided > 0 {
+		c.printf("\n%d dead letter(s) have an unknown outcome, so the service may have done their work. To decide about them: %s\n",
+			overview.Undecided, c.commandFor("list", c.unknownOutcomesWithout()...))
+	}
 
 	return err
 }
@@ -111,8 +114,8 @@ func listAction() Command {
 		Arguments: "QUEUE",
 		Short:     "list or search the dead letters, oldest first",
 		Long: "Each has a name, which other actions take. Equal copies are listed once, with their number. Changes nothing.\n\n" +
-			"With --by, it shows a value of each, such as its order number. --values and --sql print only the values, for a query\n" +
-			"that settles many unknown outcomes, and the next step. They leave out dead letters younger than FORWARD_TIMEOUT.",
+			"With --by, it shows a value of each, such as its order number. --values and --sql print only the values, and the\n" +
+			"steps that compare many unknown outcomes with your database. They leave out dead letters younger than FORWARD_TIMEOUT.",
 		setup: setupListAction,
 	}
 }
@@ -212,7 +215,7 @@ func (c *deadLetterCall) printListTable(listing deadletters.Listing) error {
 	c.printSucceeded(listing.Succeeded)
 
 	if listing.Question == nil || more > 0 { // the steps need all values
-		c.printHowToDecide(listing.Undecided)
+		c.printHowToDecide(listing.Tally)
 		return err
 	}
 
@@ -283,9 +286,10 @@ func (c *deadLetterCall) detailText(detail deadletters.Detail) string {
 	writeDetailSection(&text, "Headers", fieldLines(detail.Headers))
 	writeDetailSection(&text, "Headers that did not fit into the dead letter", detail.LeftOut)
 	writeDetailSection(&text, bodyTitle(detail.Body), cmp.Or(detail.Body.Readable(), "(empty)"))
-	writeDetailSection(&text, "Editing", strings.Join(editRuleLines(detail.Edit), "\n"))
-	if mayBeDone(detail) {
-		writeDetailSection(&text, "To do", c.howToDecide(detail.Name.String()))
+	if steps := c.toDo(detail); steps != "" { // edit gives its own warnings
+		writeDetailSection(&text, "To do", steps)
+	} else {
+		writeDetailSection(&text, "Editing", strings.Join(editRuleLines(detail.Edit), "\n"))
 	}
 
 	return strings.TrimSuffix(text.String(), "\n")

@@ -13,25 +13,37 @@ import (
 // This file tells the operator how to decide about a dead letter whose work may be done. Each change that it suggests
 // selects one dead letter, because a retry of several would repeat the work of some. deadletters_steps.go settles many.
 
-// printHowToDecide follows a list or its groups, of which count dead letters have the reason unknown-outcome.
-func (c *deadLetterCall) printHowToDecide(count int) {
-	if count == 0 {
+// printHowToDecide follows a list with these unknown outcomes.
+func (c *deadLetterCall) printHowToDecide(listed deadletters.Tally) {
+	if listed.Undecided == 0 {
 		return
 	}
 
-	c.printf("\n%d dead letter(s) have an unknown outcome. ", count)
-	if c.queue.RetryGuard().Searches {
+	c.printf("\n%d dead letter(s) have an unknown outcome. ", listed.Undecided)
+	if c.queue.AllAwaitRetry(listed) {
 		options := c.listedOptions(cmp.Or(c.selector.Until, time.Now()))
-		c.printf("%s\nIf that goes for all: %s\nOtherwise: ", failure.RetryIfNotFound, c.commandFor("retry", options...))
+		c.printf("%s\nTo retry: %s\n", failure.RetryIfNotFound, c.commandFor("retry", options...))
+		return
 	}
 
-	c.printf("Decide about each, by the NAME that the list shows:\n")
-	c.printf("%s", c.howToDecide("NAME"))
-
-	if count > 1 {
+	c.printf("Decide about each, by its NAME:\n%s", c.howToDecide("NAME"))
+	if listed.Undecided > 1 {
 		place := cmp.Or(c.list.by, "PLACE")
-		c.printf("\nOr decide about all by one query. --by names a value that the service saves, such as json:/orderId: %s\n",
+		c.printf("\nOr compare all with your database, by a value that the service saves, such as json:/orderId: %s\n",
 			c.commandFor("list", append(c.unknownOutcomesWithout(), "--by", place, "--values")...))
+	}
+}
+
+// toDo returns the steps for one dead letter, or "" if its work is known to be missing.
+func (c *deadLetterCall) toDo(detail deadletters.Detail) string {
+	name := detail.Name.String()
+	switch {
+	case !mayBeDone(detail):
+		return ""
+	case detail.NotFound && c.queue.Searches():
+		return failure.RetryIfNotFound + "\nTo retry: " + c.commandFor("retry", name)
+	default:
+		return c.howToDecide(name)
 	}
 }
 
@@ -49,7 +61,7 @@ func (c *deadLetterCall) actionForFinishedWork() string {
 	return "discard"
 }
 
-// mayBeDone reports whether only a look into the service can tell if the work of a dead letter is done.
+// mayBeDone reports whether the work of a dead letter may be done, or may yet be.
 func mayBeDone(detail deadletters.Detail) bool {
 	if detail.Reason == dedup.ReasonUnknownOutcome.String() {
 		return true

@@ -105,12 +105,16 @@ func inspectMessage(ctx context.Context, c *invocation, query *inspect.Query, st
 	var commands []remedy.Text // a dead letter can repeat the advice of a record
 	for _, record := range records {
 		commands = append(commands, record.Commands(query.Queue)...)
-		if slices.ContainsFunc(report.DeadLetters, func(dead foundDeadLetter) bool { return dead.ToDo == record.ToDo }) {
+		replacesToDo := func(dead foundDeadLetter) bool { return dead.ToDo == record.ToDo || dead.SearchedInVain }
+		if slices.ContainsFunc(report.DeadLetters, replacesToDo) {
 			record.ToDo = "" // follows with the dead letter
 		}
 		c.printf("%s\n", c.pasteableRecord(query.Queue, record).Text(query.Queue))
 	}
 	printDeadLetterFindings(c, report.deadLetterFindings, commands, time.Now())
+	if noRecord && len(report.DeadLetters) == 0 && report.Problem == "" {
+		c.printf("No dead letter in %s has this whole ID. To search their IDs and content: %s\n", report.queue, report.searchCommand)
+	}
 	printBacklogFindings(c, report.backlogFindings)
 	printReplicaState(c, report.RecordsAnswer, time.Now())
 	return err
@@ -125,15 +129,19 @@ func partialIDError(query *inspect.Query, commands []string) error {
 	return output.NotFoundError{Text: text}
 }
 
+// glanceTimeout is for what a command can do without. The process may need half a second to ask the broker.
+const glanceTimeout = time.Second
+
+// askReplica returns what the process at ADMIN_ADDR knows about a queue.
+func (c *invocation) askReplica(ctx context.Context, queue string, timeout time.Duration) (state admin.FailuresAnswer, err error) {
+	err = c.process().Call(ctx, timeout, http.MethodGet, adminclient.QueuePath(queue)+"/messages", nil, &state)
+	return state, err
+}
+
 // addReplicaState adds the message's request in flight, its job and its last failure, if a running process knows them.
 func addReplicaState(ctx context.Context, c *invocation, result *admin.RecordsAnswer) {
-	// This information is optional, so the timeout is short and a failure is ignored.
-	// The process may need half a second to ask the broker.
-	const timeout = time.Second
-
-	var state admin.FailuresAnswer
-	path := adminclient.QueuePath(result.Queue) + "/messages"
-	if err := c.process().Call(ctx, timeout, http.MethodGet, path, nil, &state); err != nil {
+	state, err := c.askReplica(ctx, result.Queue, glanceTimeout)
+	if err != nil {
 		return
 	}
 
@@ -157,6 +165,10 @@ func addReplicaState(ctx context.Context, c *invocation, result *admin.RecordsAn
 
 // printReplicaState prints a line about the message's request in flight, or else its job, or else its last failure.
 func printReplicaState(c *invocation, result admin.RecordsAnswer, now time.Time) {
+	succeededLater := func(record inspect.RecordInfo) bool {
+		return record.DoneAt != nil && record.DoneAt.After(result.LastTry.At)
+	}
+
 	switch {
 	case result.Request != nil:
 		c.printf("This replica sent it to the service %s and has no answer yet\n",
@@ -164,42 +176,22 @@ func printReplicaState(c *invocation, result admin.RecordsAnswer, now time.Time)
 	case result.Job != nil:
 		c.printf("The service accepted it as a job %s; last report to this replica: %s\n",
 			output.RelativeTime(result.Job.Since, now), lastReportText(*result.Job, now))
-	case result.LastTry != nil:
+	case result.LastTry != nil && !slices.ContainsFunc(result.Records, succeededLater):
 		c.printf("%s\n", lastTryText(*result.LastTry, now))
 	}
 }
 
-// lastTryText describes the last failure of a message ID. A conflict (another message with the ID) gets its own
-// explanation, because the failure and the record then belong to different messages.
+// lastTryText describes the last failure of a message ID. That of a conflict belongs to another message than the record.
 func lastTryText(last status.RecentFailure, now time.Time) string {
 	ago := output.RelativeTime(last.At, now)
-	if last.Why == failure.NotDueText || last.Why == failure.BusyText {
+	switch {
+	case last.Why == failure.NotDueText || last.Why == failure.BusyText:
 		return "This replica received it " + ago + ", and did not send it: " + last.Why
-	}
-
-	reason, unpublished := strings.CutSuffix(last.Why, failure.UnpublishedSuffix)
-	if strings.HasPrefix(reason, failure.DeadLetterPrefix+failure.ConflictSent) {
-		return "This replica sent another message with this ID " + ago + ", in observe mode. " + failure.ConflictSentAdvice
-	}
-	if strings.HasPrefix(reason, failure.DeadLetterPrefix+failure.ConflictUnknown) {
-		return "This replica sent a conflict with this ID " + ago + ", in observe mode. " + failure.ConflictUnknownAdvice
-	}
-
-	isConflict := reason == failure.DeadLetterPrefix+dedup.ReasonConflict.String()
-	if !isConflict {
+	case strings.HasPrefix(last.Why, failure.DeadLetterPrefix+dedup.ReasonConflict.String()):
+		return "This replica received another message with this ID " + ago + ": " + failureText(last)
+	default:
 		return "This replica tried it " + ago + " without success: " + failureText(last)
 	}
-
-	event := "was dead-lettered " + ago
-	if unpublished {
-		event = "is being dead-lettered"
-	}
-	const explanation = "The record belongs to the message that came first. " +
-		"Another message, with the same ID and a different body, routing key or type, "
-
-	// The replica does not learn that an operator has settled the dead letter.
-	const mayBeSettled = ". If the dead letter is gone, someone may have done so already: check in the service first"
-	return explanation + event + " (conflict). " + failure.ConflictAdvice + mayBeSettled
 }
 
 // failureText returns the reason for a failure and the service's response, escaped for a terminal.

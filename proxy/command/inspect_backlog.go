@@ -2,11 +2,8 @@ package command
 
 import (
 	"context"
-	"net/http"
 	"time"
 
-	"rabbitonce/proxy/admin"
-	"rabbitonce/proxy/admin/adminclient"
 	"rabbitonce/proxy/pipeline/replicas"
 	"rabbitonce/proxy/records/inspect"
 )
@@ -24,9 +21,8 @@ func findBacklog(ctx context.Context, c *invocation, query *inspect.Query) backl
 	defer cancel()
 
 	if query.Store == nil { // only the running process has the list of replicas
-		var state admin.FailuresAnswer
-		path := adminclient.QueuePath(query.Queue.Name) + "/messages"
-		if err := c.process().Call(ctx, timeout, http.MethodGet, path, nil, &state); err != nil {
+		state, err := c.askReplica(ctx, query.Queue.Name, timeout)
+		if err != nil {
 			return backlogFindings{}
 		}
 		return backlogFindings{Ready: state.Ready, OtherConsumers: &state.Backlog.OtherConsumers}

@@ -126,7 +126,10 @@ func (c *deadLetterCall) nextStep(dead deadletters.Summary, records []inspect.Re
 		case dedup.StateProcessing.String(), dedup.StateWaiting.String():
 			return "a message with this ID is being processed: wait for its outcome"
 		}
-		if record.EverUnknown {
+		if dead.Reason == dedup.ReasonUnknownOutcome.String() && dead.SearchedInVain && c.queue.Searches() {
+			return failure.RetryIfNotFound + " To retry, run " + command("retry")
+		}
+		if record.EverUnknown && record.ToDo != "" {
 			return record.ToDo
 		}
 	}
@@ -150,7 +153,7 @@ func (c *deadLetterCall) nextStep(dead deadletters.Summary, records []inspect.Re
 	}
 }
 
-// printDeadLetterFindings prints the dead letters of an ID. It also says if there are none, or may be more.
+// printDeadLetterFindings prints the dead letters of an ID. It also says if there may be more.
 func printDeadLetterFindings(c *invocation, findings deadLetterFindings, commands []remedy.Text, now time.Time) {
 	printField := func(name, value string) {
 		if value != "" {
@@ -174,13 +177,11 @@ func printDeadLetterFindings(c *invocation, findings deadLetterFindings, command
 		c.printf("\n")
 	}
 
-	switch {
-	case findings.Problem != "":
-		c.printf("Could not see all dead letters: %s\n", output.Escape(findings.Problem))
-		if findings.searchCommand != "" {
-			c.printf("Once that is solved, search them: %s\n", findings.searchCommand)
-		}
-	case len(findings.DeadLetters) == 0:
-		c.printf("No dead letter in %s has this whole ID. To search their IDs and content: %s\n", findings.queue, findings.searchCommand)
+	if findings.Problem == "" {
+		return
+	}
+	c.printf("Could not see all dead letters: %s\n", output.Escape(findings.Problem))
+	if findings.searchCommand != "" {
+		c.printf("Once that is solved, search them: %s\n", findings.searchCommand)
 	}
 }

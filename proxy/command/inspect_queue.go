@@ -4,7 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -37,9 +36,8 @@ func declareEventFilter(flags *flag.FlagSet) *id.EventFilter {
 
 // inspectQueue implements inspect without an ID: it prints what the running process knows of a queue.
 func inspectQueue(ctx context.Context, c *invocation, events id.EventFilter) error {
-	var state admin.FailuresAnswer
-	path := adminclient.QueuePath(c.args[0]) + "/messages"
-	if err := c.process().Call(ctx, adminclient.CallTimeout, http.MethodGet, path, nil, &state); err != nil {
+	state, err := c.askReplica(ctx, c.args[0], adminclient.CallTimeout)
+	if err != nil {
 		return err
 	}
 
@@ -90,7 +88,6 @@ func printQueue(c *invocation, state admin.FailuresAnswer, now time.Time) {
 	if state.Nameless > 0 {
 		c.printf("\n%d message(s) without an ID were dead-lettered since this replica started.\n", state.Nameless)
 		c.printf("List the dead letters: %s\n", c.pasteable(remedy.Command("dead-letters list", []string{state.Queue})))
-		c.printf("With DEADLETTER_MODE=reject, add --from and the name of the queue behind the dead-letter exchange.\n")
 	}
 
 	if len(state.Messages) == 0 {
@@ -139,6 +136,9 @@ func printNotice(c *invocation, queue string, notice status.Notice) {
 
 	if notice.Said != "" {
 		c.printf("  details    %s\n", output.OneLine(notice.Said))
+	}
+	if notice.Page != "" {
+		c.printf("  more       %s\n", output.OneLine(notice.Page))
 	}
 }
 

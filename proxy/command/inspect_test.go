@@ -35,9 +35,7 @@ func TestInspectTellsTwoMessagesWithOneIDApart(t *testing.T) {
 	now := time.Now()
 	unsent := failure.Failure{Kind: failure.Unsent, Reason: dedup.ReasonConflict}
 	conflict := status.RecentFailure{At: now.Add(-5 * time.Second), Why: failure.DeadLetterPrefix + unsent.String()}
-	must.Contain(t, lastTryText(conflict, now), "the message that came first", "routing key or type, was dead-lettered 5s ago", "new ID")
-	must.Contain(t, lastTryText(conflict, now), "If the dead letter is gone, someone may have done so already")
-	conflict.Why += failure.UnpublishedSuffix
-	must.Contain(t, lastTryText(conflict, now), "routing key or type, is being dead-lettered")
+	must.Contain(t, lastTryText(conflict, now), "another message with this ID 5s ago: dead letter: conflict")
+	must.Omit(t, lastTryText(conflict, now), "new ID") // the dead letter may be settled, so only its own lines give advice
 	must.Contain(t, lastTryText(status.RecentFailure{At: now, Why: "fail (status 500)"}, now), "without success: fail (status 500)")
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/deadletters/letter"
@@ -92,8 +91,7 @@ type Overview struct {
 	Total     int     `json:"total"`     // dead letters, without copies
 	Ungrouped int     `json:"ungrouped"` // how many of Total are in no group, because maxGroups was reached
 
-	Undecided int `json:"-"`                   // how many of Total have an unknown outcome, and have not succeeded since
-	Succeeded int `json:"succeeded,omitempty"` // how many of Total have succeeded since
+	Tally
 	Scan
 }
 
@@ -113,8 +111,7 @@ func (q *Queue) Groups(ctx context.Context, selector letter.Selector, onProgress
 		Groups:    collector.groups,
 		Total:     collector.seen.Count,
 		Ungrouped: collector.ungrouped,
-		Undecided: collector.undecided,
-		Succeeded: collector.succeeded,
+		Tally:     collector.tally,
 		Scan:      scan,
 	}, err
 }
@@ -125,8 +122,7 @@ type groupCollector struct {
 	indexOf   map[letter.Kind]int // into groups
 	seen      Selection
 	ungrouped int
-	succeeded int
-	undecided int
+	tally     Tally
 }
 
 // add counts a dead letter in the group for its reason, status and cause, and creates the group if necessary.
@@ -137,11 +133,7 @@ func (c *groupCollector) add(dead republish.DeadLetter, since success) {
 		return
 	}
 
-	if since.isRecorded {
-		c.succeeded++
-	} else if letter.HasReason(dead, dedup.ReasonUnknownOutcome) {
-		c.undecided++
-	}
+	c.tally.add(dead, since)
 
 	kind := letter.KindOf(dead)
 	index, exists := c.indexOf[kind]

@@ -7,6 +7,7 @@ import (
 	"io"
 	"time"
 
+	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/publish"
 	"rabbitonce/proxy/broker/republish"
@@ -30,15 +31,11 @@ type Imported struct {
 
 // Import adds the dead letters of an export to the dead-letter queue. It skips those that are already there, so it can
 // be repeated. At an invalid line it returns a UsageError; the lines before that are imported.
-// It returns a StillDoneError if a dead letter of the export is marked as done.
+// It leaves out those that are marked as done, and then returns a StillDoneError.
 func (q *Queue) Import(ctx context.Context, from io.Reader, onProgress ProgressFunc) (Imported, error) {
 	records := q.openRecords()
 	defer records.close()
 
-	return q.importAndCheck(ctx, from, &successCheck{records: records}, onProgress)
-}
-
-func (q *Queue) importAndCheck(ctx context.Context, from io.Reader, successes *successCheck, onProgress ProgressFunc) (Imported, error) {
 	copiesInQueue, err := q.countCopies(ctx, onProgress)
 	if err != nil {
 		return Imported{}, err
@@ -54,11 +51,12 @@ func (q *Queue) importAndCheck(ctx context.Context, from io.Reader, successes *s
 		unmatchedCopies: copiesInQueue,
 		publisher:       publisher,
 		progress:        progress,
-		successes:       successes,
+		records:         records,
+		storeErr:        records.err,
 	}
 	err = run.importLines(ctx, archive.NewReader(from))
 	if err == nil {
-		run.result.StillDone, err = successes.finish(ctx)
+		err = run.checkComplete()
 	}
 	if err != nil && ctx.Err() != nil { // the error is only a consequence of the cancellation
 		err = reader.ErrInterrupted
@@ -87,7 +85,8 @@ type importer struct {
 	target          *Queue
 	publisher       *publish.Publisher
 	progress        *progressReporter
-	successes       *successCheck
+	records         recordStore
+	storeErr        error                 // once it is set, the store is not asked again
 	unmatchedCopies map[letter.Name]int32 // the copies in the queue that no line has matched yet
 	result          Imported
 
@@ -117,7 +116,6 @@ func (i *importer) importLines(ctx context.Context, lines *archive.Reader) error
 		if err := i.add(ctx, dead); err != nil {
 			return err
 		}
-		i.successes.add(ctx, dead)
 
 		select {
 		case <-progressTicks:
@@ -130,27 +128,15 @@ func (i *importer) importLines(ctx context.Context, lines *archive.Reader) error
 	return reader.ErrInterrupted
 }
 
-// add puts a dead letter into the batch unless the queue already has it, and flushes a batch that is full.
+// add puts a dead letter into the batch, and flushes a batch that is full.
 func (i *importer) add(ctx context.Context, dead republish.DeadLetter) error {
-	name := letter.NameOf(dead)
-	if i.unmatchedCopies[name] > 0 { // each copy in the queue stands for one line of the export
-		i.unmatchedCopies[name]--
-		i.result.Present++
-		return nil
-	}
-
 	i.batch = append(i.batch, dead)
 	i.batchBytes += broker.Footprint(dead.Delivery)
-
-	if i.isFirstBatch() || i.batchBytes >= importBatchBytes {
+	if i.batchBytes >= importBatchBytes {
 		return i.flush(ctx)
 	}
 	return nil
 }
-
-// isFirstBatch reports whether nothing was published yet. The first batch is a single dead letter, whose publish
-// declares the dead-letter queue if that is missing.
-func (i *importer) isFirstBatch() bool { return i.result.Imported == 0 }
 
 // flushAndFail imports the lines before an invalid one. It returns lineErr, joined with any further error.
 func (i *importer) flushAndFail(ctx context.Context, lineErr error) error {
@@ -158,14 +144,58 @@ func (i *importer) flushAndFail(ctx context.Context, lineErr error) error {
 	return errors.Join(lineErr, flushErr)
 }
 
-// flush publishes the batch and waits for the confirms.
+// flush imports the batch.
 func (i *importer) flush(ctx context.Context) error {
-	batch := i.batch
+	missing := i.selectMissing(ctx, i.batch)
+	i.batch = nil
+	i.batchBytes = 0
+
+	if i.result.Imported == 0 && len(missing) > 1 { // the first goes alone: see publish
+		if err := i.publish(ctx, missing[:1]); err != nil {
+			return err
+		}
+		missing = missing[1:]
+	}
+	return i.publish(ctx, missing)
+}
+
+// selectMissing returns the dead letters to publish, and counts the others.
+func (i *importer) selectMissing(ctx context.Context, batch []republish.DeadLetter) (missing []republish.DeadLetter) {
+	successes := make([]success, len(batch))
+	if i.storeErr == nil && len(batch) > 0 {
+		successes, i.storeErr = i.records.haveSucceeded(ctx, batch, storeTimeout)
+	}
+
+	for n, dead := range batch {
+		name := letter.NameOf(dead)
+		switch {
+		case successes[n].lacksStatus && !letter.HasReason(dead, dedup.ReasonConflict): // MarkDone accepts no conflict
+			i.result.StillDone = append(i.result.StillDone, StillDone{Member: memberOf(dead, ""), At: successes[n].at})
+		case i.unmatchedCopies[name] > 0: // each copy in the queue stands for one line of the export
+			i.unmatchedCopies[name]--
+			i.result.Present++
+		default:
+			missing = append(missing, dead)
+		}
+	}
+	return missing
+}
+
+// checkComplete returns an error if a dead letter of the export is marked as done, or may be.
+func (i *importer) checkComplete() error {
+	hasRead := i.result.Imported+i.result.Present > 0
+	if i.storeErr != nil && hasRead && !errors.Is(i.storeErr, errMemoryStore) {
+		return fmt.Errorf("the dead letters are imported, but the store cannot tell whether any is still marked as done: %w. "+
+			"Run the import again before you retry them", i.storeErr)
+	}
+	return stillDoneError(i.result.StillDone)
+}
+
+// publish publishes dead letters and waits for the confirms. The first of an import must come alone.
+func (i *importer) publish(ctx context.Context, batch []republish.DeadLetter) error {
 	if len(batch) == 0 {
 		return nil
 	}
-	i.batch = nil
-	i.batchBytes = 0
 
 	frameSize, err := i.publisher.FrameSize(ctx)
 	if err != nil {
@@ -183,7 +213,7 @@ func (i *importer) flush(ctx context.Context) error {
 	}
 
 	queue := i.target.DeadLetterQueue()
-	if i.isFirstBatch() { // a single message; unlike PublishAll, Publish declares a missing queue
+	if i.result.Imported == 0 { // unlike PublishAll, Publish declares a missing queue
 		err = i.publisher.Publish(ctx, broker.DeadLetterQueue(queue), messages[0])
 	} else {
 		err = i.publisher.PublishAll(ctx, queue, messages)

@@ -27,8 +27,9 @@ type Summary struct {
 	Size     int         `json:"size"`             // of the stored body, in bytes
 	Copies   int         `json:"copies,omitempty"` // 1 or more in a Listing; 0 in a Detail, which does not count them
 
-	Succeeded     bool `json:"succeeded,omitempty"` // the same message has succeeded since; set only by List
-	WithoutStatus bool `json:"-"`                   // that success has no recorded status, as after MarkDone
+	Succeeded      bool `json:"succeeded,omitempty"` // the same message has succeeded since; set only by List
+	WithoutStatus  bool `json:"-"`                   // that success has no recorded status, as after MarkDone
+	SearchedInVain bool `json:"-"`                   // a search has not found its work
 
 	RoutingKey string `json:"routing_key,omitempty"` // the first; "" for the default exchange
 	Type       string `json:"type,omitempty"`
@@ -64,6 +65,8 @@ func summarize(dead republish.DeadLetter) Summary {
 		RoutingKey: name.RoutingKey,
 		Type:       name.Type,
 		BodyStart:  bodyStart,
+
+		SearchedInVain: hasNotFoundMark(dead),
 	}
 }
 
@@ -73,9 +76,8 @@ type Listing struct {
 	Total       int       `json:"total"` // all that are selected, counted as in a Selection
 	Rows        int       `json:"-"`     // of all pages together: one for each name
 
-	UnknownOutcomes int `json:"-"`                   // how many of Total have the reason unknown-outcome
-	Undecided       int `json:"-"`                   // how many of those have not succeeded since
-	Succeeded       int `json:"succeeded,omitempty"` // how many of Total have succeeded since
+	UnknownOutcomes int `json:"-"` // how many of Total have the reason unknown-outcome
+	Tally
 
 	Question *Question `json:"question,omitempty"` // only with a Selector.By other than the ID; of all pages together
 	Scan
@@ -154,8 +156,7 @@ type pageCollector struct {
 	firstTwins      map[letter.Name]letter.Name // by letter.TwinKey: the name under which the twins are listed
 	total           int
 	unknownOutcomes int // of total
-	undecided       int // of unknownOutcomes
-	succeeded       int // of total
+	tally           Tally
 }
 
 func newPageCollector(offset, limit int) *pageCollector {
@@ -175,8 +176,7 @@ func (c *pageCollector) listing(scan Scan) Listing {
 		Total:           c.total,
 		Rows:            len(c.copies),
 		UnknownOutcomes: c.unknownOutcomes,
-		Undecided:       c.undecided,
-		Succeeded:       c.succeeded,
+		Tally:           c.tally,
 		Scan:            scan,
 	}
 }
@@ -192,11 +192,7 @@ func (c *pageCollector) add(dead republish.DeadLetter, since success) {
 		if letter.HasReason(dead, dedup.ReasonUnknownOutcome) {
 			c.unknownOutcomes++
 		}
-		if since.isRecorded {
-			c.succeeded++
-		} else if letter.HasReason(dead, dedup.ReasonUnknownOutcome) {
-			c.undecided++
-		}
+		c.tally.add(dead, since)
 	}
 	if !isFirst {
 		return

@@ -31,18 +31,27 @@ func (q *Queue) DefaultRate() float64 { return DefaultRate(q.settings) }
 func (q *Queue) RetryGuard() letter.Guard {
 	policy := q.settings.Forward.OnUnknown
 
-	guard := letter.Guard{Conflicts: true, Searches: q.settings.Forward.Searches(), Ordered: q.settings.Ordering.Enabled()}
+	guard := letter.Guard{Conflicts: true, Ordered: q.settings.Ordering.Enabled()}
 
 	// A search cannot see a request that still runs. Under the other policies, a replica asks before it sends an unknown
 	// outcome again, or the service skips repeats.
-	guard.UnknownOutcomes = policy == forward.UnknownDeadLetter || guard.Searches
-	if !guard.Searches { // with a search, a dead letter follows the deadline of its request
+	guard.UnknownOutcomes = policy == forward.UnknownDeadLetter || q.Searches()
+	if !q.Searches() { // with a search, a dead letter follows the deadline of its request
 		guard.MinAge = q.settings.Forward.Timeout
 	}
 	if policy == forward.UnknownDeadLetter || policy == forward.UnknownLookup {
 		guard.MaxAge = q.settings.Dedup.Retention
 	}
 	return guard
+}
+
+// Searches reports whether a replica searches for the work of an unknown outcome before it sends the retry.
+func (q *Queue) Searches() bool { return q.settings.Forward.Searches() }
+
+// AllAwaitRetry reports whether the unknown outcomes need no look into the service: a search has found the work of none, and
+// their retry searches again.
+func (q *Queue) AllAwaitRetry(unknown Tally) bool {
+	return q.Searches() && unknown.Undecided > 0 && unknown.NotFound == unknown.Undecided
 }
 
 // ForRetry returns selector without the dead letters whose work may be done, unless it asks for them: see letter.Guard.

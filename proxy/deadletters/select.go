@@ -80,6 +80,7 @@ func (q *Queue) newSelecting(selector letter.Selector) *selecting {
 			Names:      letter.Names{},
 			MissingIDs: slices.Compact(slices.Sorted(slices.Values(selector.IDs))),
 			byID:       namesakes{},
+			searches:   q.Searches(),
 		},
 	}
 	s.sieve.onRead = s.note

@@ -24,6 +24,7 @@ type Selection struct {
 	sentCopies      int
 	withoutID       int
 	old             int       // set by Select for a retry
+	searches        bool      // set by Select: a retry searches for the work first
 	byID            namesakes // set by Select, if it selects by ID or asks for unknown outcomes
 
 	twinKeys    letter.Names
@@ -120,5 +121,8 @@ func (s *Selection) RetryWarning() string {
 		return ""
 	}
 
+	if s.searches && s.sentCopies+s.old == 0 {
+		return causes[0] + ": the retry searches first, but repeats the work of a request that still runs"
+	}
 	return strings.Join(causes, ", and ") + ": a retry can repeat the work, so check in the service first"
 }

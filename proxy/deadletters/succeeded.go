@@ -18,7 +18,30 @@ import (
 const successTimeout = 2 * time.Second
 
 // success says whether the message of a dead letter has succeeded since.
-type success struct{ isRecorded, lacksStatus bool }
+type success struct {
+	isRecorded  bool
+	lacksStatus bool
+	at          time.Time
+}
+
+// Tally counts what has become of dead letters.
+type Tally struct {
+	Succeeded int `json:"succeeded,omitempty"` // the same message has succeeded since
+	Undecided int `json:"-"`                   // the other unknown outcomes
+	NotFound  int `json:"-"`                   // those of Undecided whose work a search has not found
+}
+
+func (t *Tally) add(dead republish.DeadLetter, since success) {
+	switch {
+	case since.isRecorded:
+		t.Succeeded++
+	case letter.HasReason(dead, dedup.ReasonUnknownOutcome):
+		t.Undecided++
+		if hasNotFoundMark(dead) {
+			t.NotFound++
+		}
+	}
+}
 
 // browseWithSuccesses is like browse, but also tells visit whether the message of a dead letter has succeeded since, as
 // a resend does. After a failure of the store it asks no more, and sets Scan.RecordProblem.
@@ -35,7 +58,7 @@ func (q *Queue) browseWithSuccesses(
 	visitBatch := func() {
 		succeeded := make([]success, len(batch))
 		if storeErr == nil && len(batch) > 0 {
-			succeeded, storeErr = records.haveSucceeded(ctx, batch)
+			succeeded, storeErr = records.haveSucceeded(ctx, batch, successTimeout)
 		}
 
 		for i, dead := range batch {
@@ -61,7 +84,7 @@ func (q *Queue) browseWithSuccesses(
 }
 
 // haveSucceeded reports for each dead letter whether the record of its ID shows a success of the same message.
-func (r recordStore) haveSucceeded(ctx context.Context, batch []republish.DeadLetter) ([]success, error) {
+func (r recordStore) haveSucceeded(ctx context.Context, batch []republish.DeadLetter, timeout time.Duration) ([]success, error) {
 	ids := make([]id.ID, len(batch))
 	keys := make([]string, len(batch))
 	for i, dead := range batch {
@@ -69,7 +92,7 @@ func (r recordStore) haveSucceeded(ctx context.Context, batch []republish.DeadLe
 		keys[i] = id.Key(r.queue.Dedup.Prefix, r.queue.Dedup.Consumer, ids[i])
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, successTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	sightings, errs := r.store.LookAll(ctx, keys)
 
@@ -77,7 +100,7 @@ func (r recordStore) haveSucceeded(ctx context.Context, batch []republish.DeadLe
 	for i, dead := range batch {
 		stored := recordLookup{Sighting: sightings[i], id: ids[i]}
 		if stored.hasState(dedup.StateDone) && stored.belongsTo(letter.Original(dead)) {
-			succeeded[i] = success{isRecorded: true, lacksStatus: isMarkedAsDone(stored.Record)}
+			succeeded[i] = success{isRecorded: true, lacksStatus: isMarkedAsDone(stored.Record), at: stored.Record.At.UTC()}
 		}
 	}
 	return succeeded, cmp.Or(errs...)

@@ -93,7 +93,7 @@ func (q *Queue) UndoDone(ctx context.Context, backup io.ReadSeeker, recorded Per
 		return Imported{Forgotten: forgotten}, fmt.Errorf("read the backup again: %w", err)
 	}
 
-	result, err := q.importAndCheck(ctx, backup, &successCheck{records: records}, onProgress)
+	result, err := q.Import(ctx, backup, onProgress)
 	result.Forgotten = forgotten
 	return result, err
 }

@@ -281,8 +281,10 @@ func TestAWrongDoneIsUndoneByAButtonThatOutlastsAReload(t *testing.T) {
 		v.confirm(review, found).wants(200, "Marked 1")
 		v.open(ordersPage+"&text=of-K-1").wants(200, "without a recorded status")
 
-		// A plain import leaves the success, so a second “Mark as done” records none.
+		// An import without the store leaves the success, so a second “Mark as done” records none.
+		w.SetStoreDown(true)
 		w.StartCommand(world.Call{Args: []string{"dead-letters", "import", world.Queue, "-"}, Stdin: bytes.NewReader(export.raw)}).Wait()
+		w.SetStoreDown(false)
 		list := v.open(ordersPage+"&reason=unknown-outcome").wants(200, "without a recorded status")
 		v.settle(v.post("/act", "plan", v.open(list.labelled("Mark as done: of-K-1")).field("plan"), "unsaved", "1"))
 

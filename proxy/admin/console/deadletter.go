@@ -129,16 +129,25 @@ func (p *deadLetterPage) causeCard() g.Node {
 	return h.Section(h.Class("card"),
 		h.H2(g.Text("What happened")),
 		p.explanation(),
-		g.If(p.detail.NotFound, h.P(g.Text("An outcome was unknown, but no search has found its work."))),
+		g.If(p.detail.NotFound && !p.awaitsRetry(), h.P(g.Text("An outcome was unknown, but no search has found its work."))),
 		g.If(causeIsExtract, quotation("Cause", p.detail.Cause)),
 		quotation("The service's answer", p.detail.Response),
 		quotation("Error", p.detail.Error),
 	)
 }
 
+// awaitsRetry reports whether the outcome is unknown, but the search makes a look into the service needless.
+func (p *deadLetterPage) awaitsRetry() bool {
+	return isUnknownOutcome(p.detail.Reason) && p.detail.NotFound && p.queue.deadLetters.Searches()
+}
+
 // explanation says what to do. If the ID is done, that replaces the advice to correct or retry the message. The advice
 // for a conflict or an unknown outcome still holds.
 func (p *deadLetterPage) explanation() g.Node {
+	if p.awaitsRetry() {
+		return h.P(g.Text(failure.RetryIfNotFound))
+	}
+
 	byReason := h.P(g.Text(failure.ExplainReason(p.detail.Reason)))
 
 	record := p.detail.Record

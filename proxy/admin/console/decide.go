@@ -39,17 +39,20 @@ func (q *queue) actionForFinishedWork() bulkAction {
 	return discardAction
 }
 
-// howToDecide gives the advice that the commands print, for a list of count dead letters.
-func (s selection) howToDecide(count int) g.Node {
+// howToDecide gives the advice that the commands print, for a list with these unknown outcomes.
+func (s selection) howToDecide(listed deadletters.Tally) g.Node {
+	if s.queue.deadLetters.AllAwaitRetry(listed) {
+		return warningBox(failure.RetryIfNotFound)
+	}
+
 	return h.Section(h.Class("notice warning"),
-		g.If(s.queue.deadLetters.RetryGuard().Searches, h.P(g.Text(failure.RetryIfNotFound+" For any other:"))),
 		h.P(g.Text(failure.LookInTheService)),
 		h.Ul(
 			h.Li(g.Text("If the work is there: "), h.B(g.Text(s.queue.actionForFinishedWork().label))),
 			h.Li(g.Text("If it is missing: "), h.B(g.Text("Retry"))),
 			h.Li(g.Text("If you cannot tell, leave the dead letter here.")),
 		),
-		g.If(count > 1, buttonRow(s.compareButton(), h.Small(g.Text("One query can settle them all.")))),
+		g.If(listed.Undecided > 1, buttonRow(s.compareButton())),
 	)
 }
 
@@ -79,8 +82,7 @@ func (s selection) decisionRow(dead deadletters.Summary) g.Node {
 func (s selection) leftOutNotice(leftOut letter.LeftOut) g.Node {
 	next := button(s.withUnknownOutcome().url("queue"), "Decide about each")
 
-	isUnknown := slices.Contains([]letter.Doubt{letter.DoubtUnknownOutcome, letter.DoubtSharedID, letter.DoubtRecent}, leftOut.Doubt)
-	if !isUnknown {
+	if !leftOut.IsUnknownOutcome() {
 		label := "List them"
 		if s.queue.Ordering.Enabled() && leftOut.Doubt != letter.DoubtOld { // only one retry of all keeps their order
 			label += " with the others"

@@ -58,7 +58,7 @@ func TestRetryAllLeavesOutWhatMayBeDoneAndLeadsToIt(t *testing.T) {
 		v := visit(t, w)
 
 		asked := v.open(v.open(ordersPage).link("Retry all")).wants(200, "Retry 1 dead letter?",
-			"Left out: 2 dead letters (unknown-outcome)", failure.LookInTheService, "Left out: 1 dead letter (old)")
+			"Left out: 2 dead letters (unknown-outcome)", "may have done their work", "Left out: 1 dead letter (old)")
 		must.Omit(t, asked.text, "number has changed")
 		v.settle(v.post("/act", "plan", asked.field("plan"))).wants(200, "Retried 1 dead letter", "3 dead letters are waiting")
 		v.open(v.open(ordersPage).link("Retry all")).wants(200, "3 dead letters may be done already")

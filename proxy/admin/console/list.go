@@ -35,18 +35,17 @@ type listPage struct {
 	number     int // of the table's page, from 1
 	showGroups bool
 
-	records   recordSearch  // if the search text is a message ID
-	retries   recentRetries // whose ID contains the search text
-	byStatus  statusSearch  // if the search text is an HTTP status
-	hold      g.Node        // why messages wait in the source queue; may be nil
-	overview  deadletters.Overview
-	rows      []deadletters.Summary
-	allRows   int // of all pages
-	total     int
-	unknown   int // how many of total have an unknown outcome
-	undecided int // how many of those have not succeeded since
-	succeeded int // how many of total have succeeded since
-	scan      deadletters.Scan
+	records  recordSearch  // if the search text is a message ID
+	retries  recentRetries // whose ID contains the search text
+	byStatus statusSearch  // if the search text is an HTTP status
+	hold     g.Node        // why messages wait in the source queue; may be nil
+	overview deadletters.Overview
+	rows     []deadletters.Summary
+	allRows  int // of all pages
+	total    int
+	unknown  int // how many of total have an unknown outcome
+	tally    deadletters.Tally
+	scan     deadletters.Scan
 
 	otherTicks ticks // on other pages
 }
@@ -98,8 +97,7 @@ func (p *listPage) read(ctx context.Context, onProgress deadletters.ProgressFunc
 		overview, err := deadLetters.Groups(ctx, p.selection.selector, onProgress)
 		p.overview = overview
 		p.total = overview.Total
-		p.undecided = overview.Undecided
-		p.succeeded = overview.Succeeded
+		p.tally = overview.Tally
 		p.scan = overview.Scan
 
 		alsoShowTable := p.total > 0 && p.scan.Read <= maxForSecondPass
@@ -113,8 +111,7 @@ func (p *listPage) read(ctx context.Context, onProgress deadletters.ProgressFunc
 	p.allRows = listing.Rows
 	p.total = listing.Total
 	p.unknown = listing.UnknownOutcomes
-	p.undecided = listing.Undecided
-	p.succeeded = listing.Succeeded
+	p.tally = listing.Tally
 	p.scan = listing.Scan
 	p.scan.Held = listing.Held || p.overview.Held // another reader held dead letters during either pass
 	p.scan.RepublishedNotice = cmp.Or(listing.RepublishedNotice, p.overview.RepublishedNotice)
@@ -177,8 +174,8 @@ func (p *listPage) screen(lastAction *actionResult) screen {
 		p.byStatus.notice(),
 		p.succeededNotice(),
 		g.If(len(p.selection.selector.IDs) > 0, p.unconfirmedWarning()),
-		g.If(p.isForDeciding() && p.succeeded < p.total, p.selection.howToDecide(p.undecided)),
-		g.If(!p.isForDeciding(), p.selection.unknownOutcomesNotice(p.undecided)),
+		g.If(p.isForDeciding() && p.tally.Succeeded < p.total, p.selection.howToDecide(p.tally)),
+		g.If(!p.isForDeciding(), p.selection.unknownOutcomesNotice(p.tally.Undecided)),
 		p.records.cards(),
 		p.retries.searchSection(),
 	}
@@ -261,7 +258,7 @@ func (p *listPage) emptyHeadline(location g.Node) (icon mark, title string, subt
 
 // succeededNotice offers to discard the listed dead letters whose messages have succeeded since.
 func (p *listPage) succeededNotice() g.Node {
-	if p.succeeded == 0 {
+	if p.tally.Succeeded == 0 {
 		return nil
 	}
 
@@ -272,7 +269,7 @@ func (p *listPage) succeededNotice() g.Node {
 		}
 	}
 
-	text := "The work of " + output.Plural(p.succeeded, "dead letter") + " is done: the same message has succeeded since."
+	text := "The work of " + output.Plural(p.tally.Succeeded, "dead letter") + " is done: the same message has succeeded since."
 	discardURL := p.selection.url("confirm", "do", discardAction.name, "name", strings.Join(names, ","))
 	return noticeWithButton(text, g.If(names != nil, button(discardURL, withCount(discardAction.confirmTitle, len(names)))))
 }

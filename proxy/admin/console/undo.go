@@ -137,7 +137,7 @@ func (q *queue) runUndo(ctx context.Context, u undo, onProgress deadletters.Prog
 		for _, dead := range imported.StillDone[:min(stillDone.Count, pageSize)] {
 			result.notes = append(result.notes, "Still done: "+dead.String())
 		}
-		result.err = fmt.Errorf("%w. If it was marked as done wrongly, undo that too, under “Latest actions”", err)
+		result.err = fmt.Errorf("%w. Otherwise undo that success too, under “Latest actions”", err)
 	}
 	return result
 }

@@ -10,13 +10,11 @@ import (
 	"rabbitonce/proxy/status/failure"
 )
 
-const unknownOutcomeNote = "the service may have processed them. " +
-	"A retry warns the service of that, by the header Delivery-Outcome-Unknown: true. " +
-	"That header is missing if the message's record was lost, or deleted with the command forget"
+const unknownOutcomeNote = "the service may have processed them, so they carry " +
+	"the header Delivery-Outcome-Unknown: true, unless their record was lost or forgotten"
 
-const conflictNote = "another message used the ID first. Unless DEDUP_ID_FROM has changed, " +
-	"they are refused again while the first record exists (or dropped, with DEDUP_ON_CONFLICT=duplicate), and processed otherwise. " +
-	"If one returns, compare it with the first. " + failure.ConflictAdvice
+const conflictNote = "they are not processed while the first message with their ID has a record, unless DEDUP_ID_FROM has changed. " +
+	"If one returns, compare the two. " + failure.ConflictAdvice
 
 // Cautions counts the messages that are put back, but may not be processed as the operator expects.
 type Cautions struct {

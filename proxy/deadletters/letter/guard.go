@@ -51,7 +51,6 @@ const (
 type Guard struct {
 	Conflicts       bool
 	UnknownOutcomes bool
-	Searches        bool          // a retry searches first, which changes only the advice
 	MaxAge          time.Duration // 0 allows any age
 	StoreLoss       StoreLoss     // with MaxAge, an earlier dead letter is old too
 	MinAge          time.Duration // of an unknown outcome
@@ -143,11 +142,11 @@ func (g Guard) Explain(counts map[Doubt]int, reasons []string) []LeftOut {
 	}
 
 	all := []LeftOut{
-		byReason(DoubtUnknownOutcome, g.adviseOnUnknownOutcomes()),
+		byReason(DoubtUnknownOutcome, "The service may have done their work, or may still be doing it, so decide about each"),
 		{Doubt: DoubtRecent, Advice: "Their outcome became unknown less than FORWARD_TIMEOUT (" + output.Duration(g.MinAge) + ") ago, " +
-			"perhaps through an earlier retry. " + failure.LookInTheService + " Do not rely on an earlier look"},
+			"so their requests may still be running. Do not rely on an earlier look in the service"},
 		{Doubt: DoubtSharedID, Advice: "Their outcome is unknown, and other dead letters have the same ID: " +
-			"different events, or a retry that has been sent already. Look in the service, and decide about each by its name"},
+			"different events, or a retry that has been sent already. " + decideByName},
 		byReason(DoubtConflict, "Another message had their ID. Compare the two. "+failure.ConflictAdvice+
 			", or correct DEDUP_ID_FROM and retry it"),
 		byReason(DoubtConflictSent, "Observe mode has already sent them. "+failure.ConflictSentAdvice),
@@ -166,14 +165,6 @@ func (g Guard) Explain(counts map[Doubt]int, reasons []string) []LeftOut {
 	return slices.DeleteFunc(all, func(l LeftOut) bool { return l.Count == 0 })
 }
 
-func (g Guard) adviseOnUnknownOutcomes() string {
-	look := failure.LookInTheService + " Mark each as done if it is there, and " + g.howToRetry() + " if it is missing"
-	if g.Searches {
-		return "The service may still save their work. " + failure.RetryIfNotFound + " For any other: " + look
-	}
-	return "The service may have done their work. " + look
-}
-
 func (g Guard) explainOld() LeftOut {
 	why := "They are older than DEDUP_RETENTION (" + output.Duration(g.MaxAge) + ")"
 	until := g.MaxAge.String()
@@ -182,10 +173,15 @@ func (g Guard) explainOld() LeftOut {
 		until = output.FormatMoment(g.StoreLoss.At)
 	}
 
+	retry := "retry it by its name"
+	if g.Ordered {
+		retry = "retry it together with the others"
+	}
+
 	return LeftOut{
 		Doubt: DoubtOld, Option: "until", Value: until,
 		Advice: why + ", so a resend may have succeeded and been forgotten. " +
-			"Look for each in the service. Discard it if its work is there, and " + g.howToRetry() + " if not",
+			"Look for each in the service. Discard it if its work is there, and " + retry + " if not",
 	}
 }
 
@@ -199,23 +195,20 @@ func (l StoreLoss) explain() string {
 	case LossNewMarker:
 		return "They are older than the store's records, which begin at " + at + ", after a first start or a loss"
 	case "evicted":
-		return "Redis has evicted keys since they were dead-lettered, last at " + at + ". It does not tell whether those were " +
-			"another program's keys or records of rabbitonce"
+		return "Redis has evicted keys since they were dead-lettered, last at " + at
 	default:
 		return "They are older than the store's last loss of records (" + l.Cause + ", noticed at " + at + ")"
 	}
 }
 
-func (g Guard) howToRetry() string {
-	if g.Ordered {
-		return "retry it together with the others"
-	}
-	return "retry it by its name"
-}
-
 // Notice says how many were left out, why, and how to decide. It names no option.
 func (l LeftOut) Notice() string {
 	return fmt.Sprintf("left out: %s (%s). %s", output.Plural(l.Count, "dead letter"), l.Doubt, l.Advice)
+}
+
+// IsUnknownOutcome reports whether the list of unknown outcomes has these dead letters, and so says how to decide.
+func (l LeftOut) IsUnknownOutcome() bool {
+	return l.Doubt == DoubtUnknownOutcome || l.Doubt == DoubtRecent || l.Doubt == DoubtSharedID
 }
 
 // NoticeFor is like Notice, but also says which options ask for these dead letters.

@@ -37,11 +37,12 @@ put back to orders: 5 (broker-rejected 1, conflict 1, rejected 1, unknown-outcom
 skipped: 3 (not dead letters of orders: 1, not selected: 2)
 dead-lettered during the run and skipped: 3
 moved to the end of orders.dead: 1 of those that stay
-unknown outcome: 2; the service may have processed them. ` +
-		`A retry warns the service of that, by the header Delivery-Outcome-Unknown: true. ` +
-		`That header is missing if the message's record was lost, or deleted with the command forget
+unknown outcome: 2; the service may have processed them, so they carry ` +
+		`the header Delivery-Outcome-Unknown: true, unless their record was lost or forgotten
 of these, older than their records: 1; their retries lack that header
-conflict: 1; another message used the ID first. Unless DEDUP_ID_FROM has changed, they are refused again while the first record exists (or dropped, with DEDUP_ON_CONFLICT=duplicate), and processed otherwise. If one returns, compare it with the first. If both are the same event, discard the dead letter: a new ID would repeat the work. Otherwise send it under a new ID
+conflict: 1; they are not processed while the first message with their ID has a record, unless DEDUP_ID_FROM has changed. ` +
+		`If one returns, compare the two. If both are the same event, ` +
+		`discard the dead letter: a new ID would repeat the work. Otherwise send it under a new ID
 dead-lettered by the broker: 1; if one with an ID comes straight back, this says why: rabbitonce inspect orders ID
 missing headers that did not fit into the dead letter: 1; see x-rabbitonce-left-out
 not found: "e e"

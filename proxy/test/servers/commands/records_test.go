@@ -75,7 +75,7 @@ func TestInspectAndForgetDone(t *testing.T) {
 	}
 	output := inspect(d, nil, 0, "one")
 	must.Omit(t, output, "secret body")
-	must.Contain(t, output, "done, HTTP status 201", "in no queue", stored.Key, "a record lives for 96h")
+	must.Contain(t, output, "done, HTTP status 201", "finished. Until", stored.Key, "a record lives for 96h")
 
 	forget(d, 1, []string{"refused", "--done", "second time"}, "one")
 	forget(d, 1, []string{"refused", "--done"}, "one", "--force")
@@ -83,7 +83,7 @@ func TestInspectAndForgetDone(t *testing.T) {
 	r.WaitOutcomes(map[string]float64{"done": 1, "duplicate": 1})
 	d.PublishMessages(fixture.Text("one", "another body"), fixture.Text("", "no ID"))
 	r.TakeDeadLetters(2)
-	must.Contain(t, inspect(d, r.AdminEnv(), 0, "one"), "the message that came first", "different body")
+	must.Contain(t, inspect(d, r.AdminEnv(), 0, "one"), "received another message with this ID", "dead letter: conflict")
 	must.Contain(t, inspect(d, r.AdminEnv(), 0), "1 message(s) without an ID were dead-lettered")
 	forget(d, 0, []string{"forgotten", "SECOND TIME", "It was:", "done, HTTP status 201"}, "one", "--done")
 	d.PublishMessages(fixture.Text("one", "secret body"))

@@ -121,6 +121,6 @@ func TestAConflictWithoutARecordIsRedrivenOnce(t *testing.T) {
 	publishConflict(d.Start(), "paid", "shipped")
 	must.Contain(t, d.RunCommand(nil, "forget", d.Queue, "7", "--done").Out, "forgotten")
 
-	must.Contain(t, d.Redrive("--reason", "conflict").Out, "while the first record exists", "processed otherwise. If one returns")
+	must.Contain(t, d.Redrive("--reason", "conflict").Out, "while the first message with their ID has a record", "If one returns")
 	wantBodies(d, "paid", "shipped")
 }

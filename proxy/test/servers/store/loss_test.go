@@ -23,7 +23,7 @@ func TestLostRecordsAreReported(t *testing.T) {
 	d.Publish("a")
 	r.WaitSettled("done", 1)
 	d.Until("a marker", func() (bool, error) {
-		return strings.Contains(r.RunCommand(all, "inspect", d.Queue, "c").Notes, "normal after the first start"), nil
+		return strings.Contains(r.RunCommand(all, "inspect", d.Queue, "c").Notes, "The store's records begin at"), nil
 	})
 	r.WantMetrics(map[string]float64{metric: 0})
 
@@ -63,7 +63,7 @@ func TestABulkRetryLeavesOutWhatPrecedesALoss(t *testing.T) {
 	d.Publish("before")
 	d.WaitDepth(d.Dead, 1)
 	d.Until("a marker", func() (bool, error) {
-		return strings.Contains(r.RunCommand(d.Settings(), "inspect", d.Queue, "c").Notes, "normal after the first start"), nil
+		return strings.Contains(r.RunCommand(d.Settings(), "inspect", d.Queue, "c").Notes, "The store's records begin at"), nil
 	})
 
 	d.Must(redis.Kill())
@@ -113,7 +113,7 @@ func TestCommandsAllowForALossThatNoReplicaNoticed(t *testing.T) {
 
 	r = d.Start()
 	d.Until("a marker", func() (bool, error) {
-		return strings.Contains(r.RunCommand(d.Settings(), "inspect", d.Queue, "c").Notes, "normal after the first start"), nil
+		return strings.Contains(r.RunCommand(d.Settings(), "inspect", d.Queue, "c").Notes, "The store's records begin at"), nil
 	})
 	d.WantCommand(nil, 1, "left out: 1 dead letter (old). They are older than the store's records", retry...)
 

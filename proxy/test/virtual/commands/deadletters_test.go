@@ -93,6 +93,7 @@ func TestRetryingDeadLetters(t *testing.T) {
 		term.follow(retried, "To check:")
 		term.WantDone("order-0", "order-1", "order-2")
 
+		term.follow(term.run("dead-letters retry orders --all"), "To decide about the unknown outcomes:")
 		term.run("dead-letters retry orders --id order-4 --id order-9")
 	})
 }
@@ -148,7 +149,7 @@ func TestClearingTheDeadLettersOfACrashByWhatIsPrinted(t *testing.T) {
 		term.note("A replica was killed during two requests. The service has done the work of order-1 only.")
 		term.run("inspect orders")
 		groups := term.run("dead-letters orders")
-		term.follow(groups, "List a group:")
+		term.follow(groups, "To decide about them:")
 
 		saved := term.run("dead-letters show orders --id order-1")
 		term.answer("y", term.suggestion(saved, "If the work is there:"))
@@ -211,5 +212,67 @@ func TestExportingDeadLetters(t *testing.T) {
 		written, err := os.ReadFile(file)
 		must.Succeed(term.t, err)
 		term.Want("the file", string(written), printed.Stdout)
+	})
+}
+
+func TestASlowRequestWithASearch(t *testing.T) {
+	options := world.Options{Environ: []string{
+		"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=http://" + world.ServiceAddress + "/search?q={mark}",
+		"FORWARD_LOOKUP_TEXT={mark}", "FORWARD_HEADERS=X-Ref: {mark}", "FORWARD_HEALTH_PATH=/health",
+	}}
+
+	record(t, "dead_letters_search", options, func(term *terminal) {
+		term.mask(`(dead-id[ ",]+)[0-9a-f]{16}`, "${1}<dead-id>")
+		term.mask(`\b[0-9a-f]{12}\b`, "<its name..>")
+		term.mask(`\d\d:\d\d:\d\d(\.\d+)?Z`, "<time...>")
+		term.mask(`(\d+[hms])+ ago`, "<... ago>")
+		term.mask(`, in (\d+[hms])+`, ", in <...>")
+
+		term.Script("slow", world.Reply{Hang: true}, world.Reply{})
+		term.HandleGet(func(r world.Request) world.Reply {
+			var page string
+			for _, saved := range term.Requests("quick") {
+				if mark := saved.Header.Get("X-Ref"); strings.HasSuffix(r.Path, mark) {
+					page = mark
+				}
+			}
+			return world.Reply{Status: 200, Body: "<ul>" + page + "</ul>"}
+		})
+
+		term.start("first")
+		term.Publish("quick", "slow")
+		term.wait(4 * time.Minute)
+		term.note("A request has timed out three minutes ago, and has saved nothing.")
+		term.WantDeadLetters()
+		term.run("inspect orders slow")
+
+		term.wait(time.Minute)
+		term.note("The search has not found its work.")
+		term.run("inspect orders slow")
+		term.run("dead-letters show orders --id slow")
+		listed := term.follow(term.run("dead-letters retry orders --all"), "To decide about the unknown outcomes:")
+		term.follow(listed, "To retry:")
+
+		term.wait(time.Minute)
+		term.WantDone("quick", "slow")
+	})
+}
+
+func TestARetryNamesTheBrakeThatHoldsIt(t *testing.T) {
+	record(t, "dead_letters_brake", world.Options{}, func(term *terminal) {
+		term.mask(`\b[0-9a-f]{12}\b`, "<its name..>")
+		term.mask(`\d\d:\d\d:\d\d(\.\d+)?Z`, "<time...>")
+
+		term.Handle(world.Always(world.Reply{Status: 500}))
+		term.start("first")
+		for _, id := range world.IDs("order", 3) {
+			term.Publish(id)
+			term.wait(5 * time.Second)
+		}
+
+		term.Handle(nil)
+		term.note("Three failures have turned the brake on. The service is repaired, and has none of the orders.")
+		term.run("dead-letters retry orders --id order-1")
+		term.run("retry-now orders")
 	})
 }

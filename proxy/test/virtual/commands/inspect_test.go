@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/test/kit/must"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -124,5 +125,20 @@ func TestInspectAsksTheReplicaForRecordsInMemory(t *testing.T) {
 		first.Stop()
 		term.note("The replica has stopped.")
 		term.run("inspect orders done-1")
+	})
+}
+
+func TestInspectSaysOnlyWhatAnEndedLeaseShows(t *testing.T) {
+	world.Run(t, world.Options{Environ: []string{world.SharedStore}}, func(t *testing.T, w *world.World) {
+		w.Script("order", world.Reply{Hang: true})
+		killed := w.Start("killed")
+		w.Publish("order")
+		time.Sleep(10 * time.Second)
+		killed.Kill()
+		time.Sleep(5 * time.Minute)
+
+		shown := w.Command("inspect", world.Queue, "order").Stdout
+		must.Contain(t, shown, "Its lease and its request deadline have ended without a result")
+		must.Omit(t, shown, "gone", "crashed")
 	})
 }

@@ -170,7 +170,10 @@ func TestAFailedUndoLeadsToOneThatWorks(t *testing.T) {
 			return strings.ReplaceAll(s.suggestion(done, "To undo:"), "2000-01-01T00:", "2000-01-01T01:")
 		},
 		"after a repeated done": func(s *shop, done world.Result) string {
+			s.SetStoreDown(true) // so that the import cannot tell
 			s.run(plainImport(s, done))
+			s.SetStoreDown(false)
+			s.WantText("the list", s.run("dead-letters list orders").Stdout, "m/K-1 (succeeded since, without a recorded status)")
 			s.wait(time.Minute)
 			return s.suggestion(s.run(doneAll), "To undo:")
 		},
@@ -182,8 +185,8 @@ func TestAFailedUndoLeadsToOneThatWorks(t *testing.T) {
 
 				failed := s.run(failedUndo(s, s.run(doneAll)))
 				s.Want("the exit code", failed.Code, 1)
-				s.WantText("the failure", failed.Stderr, "m/K-1  done at 2000-01-01T00:02:", "m/K-5  done at", "5 imported dead letters")
-				s.WantText("the list", s.run("dead-letters list orders").Stdout, "m/K-1 (succeeded since, without a recorded status)")
+				s.WantText("the failure", failed.Stderr, "m/K-1  done at 2000-01-01T00:02:", "m/K-5  done at", "not imported: 5 dead letters")
+				s.wantWaiting() // so no list calls them succeeded, and no retry is skipped
 				s.WantText("inspect", s.run("inspect orders m/K-1").Stdout, "done, without a recorded status")
 
 				undone := s.follow(failed, "To undo a wrong done:")

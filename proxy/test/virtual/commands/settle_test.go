@@ -227,8 +227,8 @@ func TestAWrongDoneIsUndoneByThePrintedStep(t *testing.T) {
 		s.wantWaiting()
 
 		undone := s.follow(wrong, "To undo:")
-		s.WantText("the undo", undone.Stdout+undone.Stderr, "successes forgotten: 2", "imported: 3", "m/resent  done at")
-		s.WantText("a second undo", s.follow(wrong, "To undo:").Stdout, "successes forgotten: 0", "imported: 0")
+		s.WantText("the undo", undone.Stdout+undone.Stderr, "successes forgotten: 2", "imported: 2", "m/resent  done at")
+		s.WantText("a second undo", s.follow(wrong, "To undo:").Stdout, "nothing was undone", "imported: 0")
 		s.WantRecord("m/resent", dedup.StateDone)
 
 		s.order("saved") // its outcome is unknown again, so a resend must wait too
