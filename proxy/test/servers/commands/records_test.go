@@ -225,7 +225,8 @@ func TestInspectAndForgetWaiting(t *testing.T) {
 	r.WaitOutcomes(map[string]float64{"parked": 1})
 	d.Defaults["RETRY_BACKOFF"] = "1h"
 	stored := recordOf(d, "one")
-	if stored.State != "waiting" || stored.Deferred != 1 || stored.LastOutcome != "deferred" || stored.Due == nil || stored.Due.Sub(stored.Now) < 30*time.Minute || !strings.Contains(stored.Where, d.Queue+".wait.1h") {
+	if stored.State != "waiting" || stored.Deferred != 1 || stored.LastOutcome != "deferred" || stored.Due == nil ||
+		stored.Due.Sub(stored.Now) < 30*time.Minute || !strings.Contains(stored.Where, "in a wait queue") {
 		t.Errorf("record: %+v", stored)
 	}
 	answerAll(d, 200)

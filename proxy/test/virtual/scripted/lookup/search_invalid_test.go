@@ -270,7 +270,9 @@ func TestACorrectionAfterAnUnknownOutcome(t *testing.T) {
 		w.WantFinished("bad unknown-outcome")
 		name := story.DeadLetterNames(w)[0]
 		shown := w.Command("dead-letters", "show", world.Queue, name).Stdout
-		w.WantText("the dead letter", shown, "found the original's work", correctedOrder, "Refused")
+		w.WantText("the dead letter", shown, "found the original's work", correctedOrder)
+		refusal := w.Command("dead-letters", "edit", world.Queue, name, "--keep-body").Stderr
+		w.WantText("another edit", refusal, "cannot be edited", "may have processed the original body")
 
 		w.Want("exit code of done", w.Command("dead-letters", "done", world.Queue, name, "--yes").Code, 0)
 		app.wantExact("bad")

@@ -117,10 +117,11 @@ func TestTheDeadLetterOfASlowRequest(t *testing.T) {
 		w.WantText("the dead letter", shown, "Retry it only once the lock or stall in the service is over")
 
 		listed := w.Command("dead-letters", "list", world.Queue).Stdout
-		w.WantText("the list", listed, "The retry searches first", "retry orders --reason unknown-outcome --until")
+		w.WantText("the list", listed, "once the lock or stall in the service is over", "retry orders --reason unknown-outcome --until")
 
 		redriven := w.Command("redrive", world.Queue)
-		w.WantText("the bulk retry", redriven.Stdout+redriven.Stderr, "left out: 1 dead letter", "The retry searches first")
+		w.WantText("the bulk retry", redriven.Stdout+redriven.Stderr, "left out: 1 dead letter", "may still be doing it",
+			"dead-letters list orders --reason unknown-outcome")
 		w.WantFinished("late unknown-outcome")
 	})
 
