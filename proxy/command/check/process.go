@@ -89,26 +89,23 @@ func judgeQueueState(queue string, state admin.FailuresAnswer) (findings []findi
 	}
 	for _, notice := range notices {
 		if needsAttention(notice) {
-			warning := subject.warn(describeNotice(notice), noRemedy).advise(adviceOf(notice, queue))
+			advice := notice.RemedyFor(queue)
+			if notice.Page != "" && notice.Command == "" { // nothing may follow a command that is to be pasted
+				advice += remedy.Prose(" See " + notice.Page)
+			}
+
+			warning := subject.warn(describeNotice(notice), noRemedy).advise(advice)
 			if cannotBind(notice) {
-				warning = subject.fail(describeNotice(notice), noRemedy).advise(adviceOf(notice, queue))
+				warning = subject.fail(describeNotice(notice), noRemedy).advise(advice)
 			}
 			warning.headline = remedy.Prose(notice.What)
 			warning.quotesProcess = notice.Said != ""
 			findings = append(findings, warning)
 		} else {
-			findings = append(findings, subject.info("%s. %s", describeNotice(notice), adviceOf(notice, queue)))
+			findings = append(findings, subject.info("%s. %s", describeNotice(notice), notice.RemedyFor(queue)))
 		}
 	}
 	return findings
-}
-
-// adviceOf returns a notice's remedy and its page. A command stays last, so that it can be copied.
-func adviceOf(n status.Notice, queue string) remedy.Text {
-	if n.Page != "" && n.Command == "" {
-		n.Remedy += " See " + remedy.Prose(n.Page)
-	}
-	return n.RemedyFor(queue)
 }
 
 // describeNotice returns a notice's headline (What) and its error text (Said) in one line. If the error text begins
