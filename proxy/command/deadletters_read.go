@@ -92,6 +92,7 @@ func (c *deadLetterCall) printSucceeded(count int) {
 	if count > 0 {
 		c.printf("\n%d dead letter(s) have succeeded since, as after a resend. Discard each that the list marks: %s\n",
 			count, c.commandFor("discard", "NAME"))
+		c.printf("If a success has no recorded status, first look for its work in the service.\n")
 	}
 }
 

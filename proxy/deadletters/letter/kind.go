@@ -77,6 +77,7 @@ func listedCause(dead republish.DeadLetter, text string) string {
 
 // fullCause reduces the service's response, or else the error, to one line.
 func fullCause(dead republish.DeadLetter) string {
+	hasResponse := Annotation(dead, "response") != ""
 	text := cmp.Or(Annotation(dead, "response"), Annotation(dead, "error"))
 
 	hasNoAnswer := text == "" && Status(dead) == 0
@@ -87,11 +88,22 @@ func fullCause(dead republish.DeadLetter) string {
 	bounded := firstBytes([]byte(text), maxResponseBytes) // an imported dead letter may have a longer header
 	line := errorpage.Cause(string(bounded))
 
-	isUnlisted2xx := Status(dead)/100 == 2 && dead.Reason == dedup.ReasonUnknownOutcome.String() && Annotation(dead, "error") == ""
-	if isUnlisted2xx { // its response is probably that of a success, such as the new item's number
+	switch {
+	case dead.Reason != dedup.ReasonUnknownOutcome.String():
+		return line
+	case hasResponse && isNotFound(dead): // behind a proxy, those that the search cannot settle have the same response
+		return failure.NotFoundBySearch + ": " + line
+	case Status(dead)/100 == 2 && Annotation(dead, "error") == "": // its response is probably that of a success, such as an item's number
 		return strings.TrimSuffix(unlistedSuccess+": "+line, ": ")
+	default:
+		return line
 	}
-	return line
+}
+
+// isNotFound reports whether a search has missed the work of this dead letter, and not that of an earlier one.
+func isNotFound(dead republish.DeadLetter) bool {
+	deadID := Annotation(dead, "dead-id")
+	return deadID != "" && dead.Headers[republish.NotFoundHeader] == deadID
 }
 
 // shortenCause leaves out the middle of a long cause, because two causes often differ only at their end.

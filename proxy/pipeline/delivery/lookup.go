@@ -130,7 +130,7 @@ func (a *Attempt) searchedInVain() bool {
 	return a.foundNothing && a.deliverer.Cfg.Forward.Searches()
 }
 
-// lookBeforeRetry is in the error of each dead letter whose retry no search protects. The manual names these words.
+// lookBeforeRetry is in the error of each dead letter whose retry no search protects.
 const lookBeforeRetry = "look in the service before you retry it"
 
 // explainSearch begins the error of an unknown outcome with what the search has made of it, and so with what an operator

@@ -4,9 +4,12 @@ import (
 	"cmp"
 )
 
+// NotFoundBySearch begins the cause of each unknown outcome whose retry a search protects. The manual names these words.
+const NotFoundBySearch = "the search has not found its work"
+
 // RetryAfterLock begins the error of a dead letter whose request was slow, and whose work a search has not found.
-const RetryAfterLock = "the search has not found its work, but a slow request can still save it. " +
-	"Retry it only once the lock or stall in the service is over. The retry searches first, but cannot see a request that still waits"
+const RetryAfterLock = NotFoundBySearch + ", but a slow request can still save it. " +
+	"Retry it only once the lock or stall in the service is over. If the search is off by then, look in the service first"
 
 // RetryIfNotFound is the advice for unknown outcomes whose work a search has not found.
 const RetryIfNotFound = "The search has not found the work, but cannot see a request that still waits. " +

@@ -375,3 +375,21 @@ func TestTheDeadLetterOfAnUnsearchableMessageAsksForALook(t *testing.T) {
 		w.Want("asks for a look: "+shown, strings.Contains(oneLine, "look in the service before you retry it"), true)
 	})
 }
+
+// Catches: one group, and so one retry, for an order that is missing and one that is saved but cannot be searched for.
+func TestAListShowsWhatTheSearchHasMissedBehindAProxy(t *testing.T) {
+	runSearch(t, "both get the proxy's page", func(w *world.World, app *searchApp) {
+		app.startWithWitness(slices.Concat(atDefaultTimes, searchingByID)...)
+		w.Handle(world.Always(world.Reply{Status: http.StatusGatewayTimeout, Delay: 30 * time.Second, Body: "Gateway Time-out"}))
+		w.Publish("2027/17", "2027-18")
+		time.Sleep(8 * time.Minute)
+
+		for id, want := range map[string]bool{"2027/17": false, "2027-18": true} {
+			for _, action := range []string{"list", "groups"} {
+				listed := w.Command("dead-letters", action, world.Queue, "--id", id).Stdout
+				w.WantText("the cause", listed, "Gateway Time-out")
+				w.Want("marked as missing: "+listed, strings.Contains(listed, "the search has not found its work"), want)
+			}
+		}
+	})
+}
