@@ -93,11 +93,13 @@ func TestAdviceOnPersistenceKeepsTheRecords(t *testing.T) {
 	s, client, ctx := openStore(t, server.config()), newClient(t, server), context.Background()
 	r := claimRequest(testKey(t))
 	must(t, succeedUnder(s, eventually(t, s, r, Claimed).Lease, 200))
-	advised := regexp.MustCompile(`any restart run \S+ (CONFIG SET .*)`).FindStringSubmatch(strings.Join(warningsOf(ctx, s), "\n"))
+	steps := regexp.MustCompile(`(CONFIG SET appendonly yes), and .*(CONFIG SET appendfsync always)\. Only then .* configuration`)
+	advised := steps.FindStringSubmatch(strings.Join(warningsOf(ctx, s), "\n"))
 	if advised == nil {
 		t.Fatalf("advice: %q", warningsOf(ctx, s))
 	}
 	order(t, client, advised[1])
+	order(t, client, advised[2])
 	err := within(patience, func() error {
 		if info := parseInfoFields(client.Info(ctx, "persistence").Val()); info["aof_rewrite_in_progress"] != "0" || info["aof_rewrite_scheduled"] != "0" {
 			return errors.New("the file is not written yet")

@@ -22,7 +22,9 @@ func (s Server) Risks() (risks []claimtable.Warning) {
 	}
 
 	if s.Volatile {
-		remedy := s.HowToSet("appendonly", "yes")
+		// A server that restarts with appendonly yes, but has no append-only file yet, ignores its snapshot.
+		remedy := s.caveat() + "run " + s.SetCommand("appendonly", "yes") + ", and " + s.SetCommand("appendfsync", "always") +
+			". Only then put both settings into its configuration: a change of the file alone empties Redis at its next start"
 		if s.Managed {
 			remedy = "on your own server, follow " + manualAddress + "docs/5-reference/stores.md#persistence-and-failover; " +
 				"otherwise turn on your provider's persistence; if it has none, use DEDUP_STORE=sql, " +
@@ -54,26 +56,23 @@ func (s Server) CertainRisks(waitReplicas int) []claimtable.Warning {
 
 func (s Server) hasEvictionPolicy() bool { return s.Eviction != "" && s.Eviction != "noeviction" }
 
-// cacheCaveat precedes all advice for a server that may be a cache, because the advice as a whole would break it.
-const cacheCaveat = "if this Redis is a cache, use another, or DEDUP_STORE=sql, " +
-	"because a full cache that may not evict refuses writes. Otherwise "
+// caveat precedes all advice for a server that may be a cache, because the advice as a whole would break it.
+func (s Server) caveat() string {
+	if !s.hasEvictionPolicy() {
+		return ""
+	}
+	return "if this Redis is a cache, use another, or DEDUP_STORE=sql, because a full cache that may not evict refuses writes. Otherwise "
+}
 
 // plainHost matches a host that needs no quotes in a shell.
 var plainHost = regexp.MustCompile(`^[\w.:-]+$`)
 
 // HowToSet tells an operator how to change a setting of a Redis server, both permanently and at once.
 func (s Server) HowToSet(name, value string) string {
-	advice := "set " + name + " " + value
-	if s.hasEvictionPolicy() {
-		advice = cacheCaveat + advice
-	}
-
 	if s.Managed {
-		return advice + " in your provider's settings, such as a parameter group"
+		return s.caveat() + "set " + name + " " + value + " in your provider's settings, such as a parameter group"
 	}
-
-	// A server that restarts with appendonly yes, but has no append-only file yet, ignores its snapshot.
-	return advice + " in its configuration, and before any restart run " + s.SetCommand(name, value)
+	return s.caveat() + "set " + name + " " + value + " in its configuration, and run " + s.SetCommand(name, value)
 }
 
 // SetCommand returns the shell command that changes a setting until the server restarts.

@@ -44,8 +44,8 @@ func adviseServer(subject findingSubject, server dedup.Server, cfg dedup.Config)
 	findings := []finding{subject.ok("%s", describeServer(server))}
 	findings = append(findings, adviseTiming(subject, server, tripsPerClaim)...)
 	for _, risk := range server.Risks() {
-		advice := remedy.Restore(risk.Remedy,
-			remedy.Shell(server.SetCommand("maxmemory-policy", "noeviction")), remedy.Shell(server.SetCommand("appendonly", "yes")))
+		advice := remedy.Restore(risk.Remedy, remedy.Shell(server.SetCommand("maxmemory-policy", "noeviction")),
+			remedy.Shell(server.SetCommand("appendonly", "yes")), remedy.Shell(server.SetCommand("appendfsync", "always")))
 		findings = append(findings, subject.warn(risk.Cause, noRemedy).advise(advice))
 	}
 

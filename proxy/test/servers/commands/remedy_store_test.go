@@ -49,13 +49,18 @@ func TestRemediesOfTheStore(t *testing.T) {
 	link := d.StartFaultProxy(server.Addr, testkit.Raw)
 	direct, linked := fixture.Env{"REDIS_URL": server.URL}, fixture.Env{"REDIS_URL": server.URLVia(link.Addr)}
 	command := func(line string) fixture.Env { configure(t, line); return nil }
+	twoCommands := func(line string) fixture.Env {
+		configure(t, fixture.Submatch(t, line, `run (\S+-cli .*? appendonly yes),`))
+		configure(t, fixture.Submatch(t, line, `, and (\S+-cli .*? appendfsync always)\. Only then`))
+		return nil
+	}
 	nearer := func(string) fixture.Env { return direct }
 	repaired := func(do func() error) func(string) fixture.Env {
 		return func(string) fixture.Env { d.Must(do()); return nil }
 	}
 
 	followRemedy(d, fault{direct, nil, []string{"warn  store " + server.Addr, "allkeys-lru"}, command})
-	followRemedy(d, fault{direct, nil, []string{"warn  store " + server.Addr, "appendonly"}, command})
+	followRemedy(d, fault{direct, nil, []string{"warn  store " + server.Addr, "appendonly"}, twoCommands})
 	followRemedy(d, fault{direct, []string{"--rate", "10"}, []string{"warn  store memory", "maxmemory"}, command})
 
 	client := redis.NewClient(&redis.Options{Addr: server.Addr})

@@ -122,7 +122,7 @@ func cutStockRedis(t *testing.T, topology string, c stockCut) {
 	h.Until("a dead letter has come", func() (bool, error) {
 		letter, found, err := channel.Get(h.Dead, false)
 		if found {
-			must.Contain(t, fmt.Sprint(letter.Headers["x-rabbitonce-error"]), "appendonly yes", "appendfsync always")
+			must.Contain(t, fmt.Sprint(letter.Headers["x-rabbitonce-error"]), "stores.md#when-a-replica-dies-with-redis")
 		}
 		return found || h.hasRepeat(), err
 	})
