@@ -2,10 +2,12 @@ package process
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"rabbitonce/dedup"
+	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/pipeline/message"
 )
 
@@ -119,7 +121,10 @@ func (p *Process) stopWork(running *tasks, budget shutdownBudget) {
 		return
 	}
 
-	p.Log.Warn("SHUTDOWN_GRACE is almost over: requests in flight are cut off; their outcome is unknown")
+	hasRequests := func(q *pipeline.Queue) bool { return len(q.Requests().List()) > 0 }
+	if slices.ContainsFunc(p.Queues, hasRequests) { // the drain may also have waited for the store or the broker
+		p.Log.Warn("SHUTDOWN_GRACE is almost over: requests in flight are cut off; their outcome is unknown")
+	}
 	running.abort(message.ErrGraceOver)
 
 	// If the store is silent, successes must still be acked, so they may wait for only a part of the time that is left.
