@@ -133,12 +133,10 @@ func allReplicasNotice(pause *Pause) *Notice {
 	texts := pauseTexts[PauseAllReplicas]
 
 	return &Notice{
-		What: texts.what + " " + pause.Detail(),
-		Meanwhile: "Requests in flight finish and are recorded. " +
-			"All other messages wait, unless an older version or another program consumes them. " +
-			"A restart does not end the pause.",
-		Remedy:   "If the pause is no longer needed, run `rabbitonce resume QUEUE --all-replicas`.",
-		Since:    pause.Since,
-		expected: true,
+		What:      texts.what + " " + pause.Detail(),
+		Meanwhile: "Requests in flight finish. Other messages wait, unless another program consumes them. A restart does not end the pause.",
+		Remedy:    "If the pause is no longer needed, run `rabbitonce resume QUEUE --all-replicas`.",
+		Since:     pause.Since,
+		expected:  true,
 	}
 }

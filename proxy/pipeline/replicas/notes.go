@@ -12,27 +12,21 @@ import (
 )
 
 // OthersRemedy says what to do about consumers that are not registered in the store.
-const OthersRemedy remedy.Text = "identify them with `rabbitmqctl list_consumers`, and stop any that was forgotten. " +
-	"During a migration, they are expected. Older versions register after their upgrade. " +
-	"If they are replicas of this version, give all the same store, DEDUP_PREFIX and DEDUP_CONSUMER, " +
-	"or duplicates are processed twice"
+const OthersRemedy remedy.Text = "unless you are migrating, find them with `rabbitmqctl list_consumers`, and stop them. " +
+	"If one is a rabbitonce, give all replicas the same store, DEDUP_PREFIX and DEDUP_CONSUMER, or duplicates are processed twice"
 
-const unlistedNote = "replicas of versions without the command \"replicas\" are not listed, " +
-	"and do not obey a pause of all replicas. " +
-	"Workers that poll the queue, such as Symfony Messenger, do not obey it either, and cannot be detected"
+const unlistedNote = "workers that poll the queue, such as Symfony Messenger, cannot be detected, and do not obey a pause of all replicas"
 
 // disobeyingText says how to stop the consumers that do not obey a pause. The broker no longer counts a consumer that
 // is finishing its work, so the operator has to wait for that work.
-func disobeyingText(queue string, others int) remedy.Text {
+func disobeyingText(others int) remedy.Text {
 	return remedy.Sprintf("%d other consumer(s) do not obey it, and this command cannot see their work in flight. "+
-		"Stop each and wait until it has exited, or run this beside each older replica: %s",
-		others, remedy.Command("pause", []string{queue}, "--wait"))
+		"Stop each, and wait until it has exited", others)
 }
 
 // OthersText describes the consumers that are not registered in the store.
 func OthersText(others int) string {
-	return fmt.Sprintf("%d other consumer(s) are not registered in this store, and do not obey a pause of all replicas: "+
-		"older versions, replicas with another store, or other programs", others)
+	return fmt.Sprintf("%d other consumer(s) are not registered in this store, and do not obey a pause of all replicas", others)
 }
 
 // PauseCommand returns the command that pauses all replicas.

@@ -103,7 +103,7 @@ func (o *Operator) Pause(ctx context.Context, opts PauseOptions) (*Report, error
 	}
 
 	if others > 0 { // the operator can stop them during the wait
-		opts.Progress("the pause is stored, but " + disobeyingText(o.queue.Name, others))
+		opts.Progress("the pause is stored, but " + disobeyingText(others))
 	}
 
 	var report *Report

@@ -59,7 +59,7 @@ func (w *waiter) run(ctx context.Context) (*Report, error) {
 	case report.OtherConsumers == nil:
 		return report, errors.New("consumers that do not obey it cannot be ruled out. Repeat the command when the broker answers")
 	case *report.OtherConsumers > 0:
-		return report, remedy.Errorf("%s\nThen repeat this command", disobeyingText(w.operator.queue.Name, *report.OtherConsumers))
+		return report, remedy.Errorf("%s\nThen repeat this command", disobeyingText(*report.OtherConsumers))
 	}
 
 	report.Drained = true

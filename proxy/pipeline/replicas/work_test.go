@@ -7,7 +7,7 @@ import (
 )
 
 func TestWorkMemosAreSharedWithOtherVersions(t *testing.T) {
-	const released = "abc 7 1.5 true false true false 9" // as 0.11.0 writes it
+	const released = "abc 7 1.5 true false true false 9" // as the previous release writes it
 
 	want := sharedWork{
 		processID: "abc",

@@ -37,7 +37,7 @@ func (p *Progress) NoteRecord(record dedup.Record, storeNow time.Time) {
 		p.since = now.Add(-age)
 	}
 
-	// The answer to a duplicate, to an older replica or in a job's report is not known here. It is taken for a schedule,
+	// The answer to a duplicate, to another replica or in a job's report is not known here. It is taken for a schedule,
 	// unless the record has more deferrals than a schedule needs.
 	hasUnseenDeferral := record.Deferred > p.deferrals
 	fitsASchedule := record.Deferred <= 1+int(age/longestRetryAfter)

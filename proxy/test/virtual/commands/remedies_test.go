@@ -67,7 +67,7 @@ func TestCheckBesideAnotherConsumer(t *testing.T) {
 
 		w.Start("stranger", world.SharedStore, "DEDUP_PREFIX=other")
 		time.Sleep(10 * time.Second)
-		must.Contain(t, w.Command("check").Stdout, advice, "stop any that was forgotten")
+		must.Contain(t, w.Command("check").Stdout, advice, "unless you are migrating")
 	})
 }
 

@@ -2,7 +2,6 @@ package operator
 
 import (
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -55,15 +54,15 @@ func TestOtherConsumersAreNamedInTimeToStopThemDuringTheWait(t *testing.T) {
 		w.Publish("a", "b")
 
 		followRemedy := func(line remedy.Text) {
-			if strings.HasSuffix(line.String(), "rabbitonce pause orders --wait") {
+			if strings.HasSuffix(line.String(), "Stop each, and wait until it has exited") {
 				w.WantDuration("the time of the warning", w.Elapsed(), "5s..10s")
-				stranger.WantAdmin(story.PauseAndWait, http.StatusOK)
+				stranger.Stop()
 			}
 		}
 		report, err := w.Operator().Pause(t.Context(), replicas.PauseOptions{Wait: true, Progress: followRemedy})
 		must.Succeed(t, err)
 
 		w.WantOnce("a", "b")
-		w.WantText("the notes", fmt.Sprint(report.Notes), "Workers that poll", "cannot be detected")
+		w.WantText("the notes", fmt.Sprint(report.Notes), "workers that poll", "cannot be detected")
 	})
 }
