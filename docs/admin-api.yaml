@@ -457,7 +457,7 @@ components:
         last_expired_call: {type: string, format: date-time, description: "only once a call has expired before it could be sent, see docs/5-reference/policies.md#calls-that-expire-before-they-are-sent"}
         last_skipped_empty_body: {type: string, format: date-time, description: "only once hash has made a duplicate of a message without a body"}
         duplicate_run: {$ref: '#/components/schemas/DuplicateRun', description: "only for 15 minutes after many duplicates in a row, see docs/3-run/replays.md"}
-        unlisted_2xx: {$ref: '#/components/schemas/Unlisted', description: "only for 15 minutes after such an answer"}
+        unlisted_2xx: {$ref: '#/components/schemas/Unlisted', description: "only until a success follows such an answer, and for 15 minutes at most"}
         slow_store: {$ref: '#/components/schemas/SlowStore', description: "only while the store limits the queue's speed"}
         goes_on_without_store: {type: boolean, description: "present if the queue continues while the store is down (DEDUP_ON_STORE_DOWN=forward, DEDUP_MODE=observe)"}
         hint: {type: string, description: "what the service's answers suggest to change"}
@@ -499,7 +499,7 @@ components:
         done: {type: string, description: "FORWARD_STATUS_DONE"}
         lacks_text: {type: boolean, description: "present if the status is listed, but FORWARD_DONE_TEXT is missing"}
         problem: {type: string, description: "present if the status means success, but the answer looks like an error"}
-        remedy: {type: string, description: "present with problem"}
+        remedy: {type: string}
         since: {type: string, format: date-time, description: "the first of these answers"}
         last: {type: string, format: date-time}
     Table:

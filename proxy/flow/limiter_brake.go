@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"rabbitonce/forward"
-	"rabbitonce/proxy/broker/policy"
 	"rabbitonce/proxy/flow/brake"
 	"rabbitonce/proxy/status"
 	"rabbitonce/proxy/status/failure"
@@ -125,9 +124,8 @@ func (l *Limiter) BrakeStatus() *status.Brake {
 		Hint:    setup.ForFailure(state.Last, lastResult),
 		Failure: state.Last,
 
-		MessagesExpire: l.Brake.Lifetime() != policy.Never,
-		Timed:          l.Brake.HoldsForRejections(),
-		Unkept:         state.Unkept,
+		Timed:  l.Brake.HoldsForRejections(),
+		Unkept: state.Unkept,
 	}
 }
 

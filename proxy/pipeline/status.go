@@ -23,7 +23,6 @@ func (q *Queue) Status() status.Queue {
 	}
 
 	s.Setup.Lease = q.cfg.Dedup.Lease
-	s.Setup.Grace = q.shared.Cfg.ShutdownGrace
 	s.Setup.Load = q.shared.loads[q.client.Address()]
 
 	q.loop.AddStatus(&s)

@@ -198,7 +198,6 @@ func (p *Process) completeSnapshot(s *status.Snapshot, index int) {
 	s.Quotes = p.Queues[index].Quotes()
 	s.StoreRisks = p.storeRisksOf(settings)
 	s.Ordered = settings.Ordering.Enabled()
-	s.HasHealthPath = settings.Forward.HealthPath != ""
 }
 
 // NotReady returns the reasons why the pod should get no traffic, or nil if it is ready. A dependency that is down

@@ -25,9 +25,8 @@ func notMoving(s *Snapshot) *Notice {
 	notice := &Notice{
 		What:      "the queue is not moving",
 		Meanwhile: "Messages wait in the queue. No replica has finished one for 10 minutes, and no other consumer seems to take any.",
-		Remedy: "Find the active consumers with " + s.rabbitmqctl("list_consumers") + ". Restart or stop another program that hangs. " +
-			"If the service of one replica is broken, run `rabbitonce pause QUEUE` on that replica, so that another takes over.",
-		Said: s.backlogText(),
+		Remedy:    "Look for a consumer that hangs: " + s.rabbitmqctl("list_consumers") + " shows the active ones.",
+		Said:      s.backlogText(),
 	}
 	if s.Brake != nil || s.Memory != nil || alarmHoldsRetries(s) != nil {
 		notice.Severity = SeverityWarning // leaves the headline to the cause
@@ -51,10 +50,17 @@ func fallingBehind(s *Snapshot) *Notice {
 	return &Notice{
 		What:      "the queue is falling behind",
 		Meanwhile: "New messages wait behind a backlog that does not shrink. A TTL or a length limit can delete them.",
-		Remedy: "If requests fail, repair that first. If the service has idle workers, raise FORWARD_CONCURRENCY or FORWARD_RATE, " +
-			"or add replicas unless the queue has a single active consumer. During a planned import, wait.",
-		Said: s.backlogText(),
+		Remedy:    s.backlogAdvice(),
+		Said:      s.backlogText(),
 	}
+}
+
+// backlogAdvice never advises more requests to a service whose requests fail.
+func (s *Snapshot) backlogAdvice() remedy.Text {
+	if s.Brake != nil || s.Symptoms.MostRequestsFail {
+		return "Requests fail, so repair that first."
+	}
+	return "Unless this is a planned import, check whether the service has idle workers. If so, raise FORWARD_CONCURRENCY or FORWARD_RATE."
 }
 
 // otherConsumers returns a notice if the queue has long had a consumer that is no replica.

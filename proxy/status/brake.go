@@ -3,10 +3,8 @@ package status
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"rabbitonce/dedup"
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/output/remedy"
 	"rabbitonce/proxy/status/failure"
@@ -26,9 +24,8 @@ type Brake struct {
 
 	Failure failure.Failure `json:"-"` // the failure that Last describes
 
-	MessagesExpire bool `json:"-"` // by the queue's TTL, or by the expiration of recent deliveries
-	Timed          bool `json:"-"` // the failures are rejections, of which the brake lets go in time
-	Unkept         bool `json:"-"` // it does not, because their dead letters may not be kept
+	Timed  bool `json:"-"` // the failures are rejections, of which the brake lets go in time
+	Unkept bool `json:"-"` // it does not, because their dead letters may not be kept
 }
 
 // LetGoReason says why the brake has let go.
@@ -42,54 +39,6 @@ const (
 	LetGoByRejections LetGoReason = "invalid" // the failures are rejections, which may not hold the queue any longer
 )
 
-const brakeCommands remedy.Text = " `rabbitonce inspect QUEUE` lists the failures with the service's responses. " +
-	"A changed setting needs a restart. After the fix, `rabbitonce retry-now QUEUE` ends the brake's wait on all replicas. " +
-	"If the messages themselves are at fault and may be dead-lettered, " +
-	"`rabbitonce resume QUEUE --release-brake` lets them pass."
-
-const brakeEffect = "One message is tried at a time, with pauses of up to 5 minutes. " +
-	"Each can still become a dead letter, unless you pause the queue. " +
-	"The first success releases the brake."
-
-const heldRetriesEffect = "Either the service is broken, or only bad messages have arrived. " +
-	"New messages are sent at once. One retry is sent after each pause of up to 5 minutes, " +
-	"so that a wrong setting does not use up their attempts. The first success releases the brake."
-
-const yieldingEffect = "This replica leaves the messages to the queue's other consumers. " +
-	"After each pause of up to 5 minutes it asks for one message. The first success releases the brake."
-
-const timedEffect = " Rejections hold the queue for five minutes at most, unless another consumer can take it. " +
-	"The waiting messages are then sent at full speed."
-
-const unkeptEffect = " Rejections hold the queue without a time limit, because their dead letters could be lost: " +
-	"the dead-letter queue has a length limit, or a TTL or expiry below DEDUP_RETENTION, or in reject mode no route to it is known."
-
-// letGoEffects say why the brake has let go, and what it still holds.
-var letGoEffects = map[LetGoReason]string{
-	LetGoByRejections: "Either the messages are bad, or the service or a setting is broken. " +
-		"Rejections may not hold the queue any longer, so new messages are sent at full speed. ",
-	LetGoByExpiry: "The broker would soon drop the waiting messages, because of the queue's TTL or their own expiration. " +
-		"So new messages are sent at full speed, and with ORDERING retries too. If the service is slow, they can still expire. ",
-	LetGoByLength: "The broker would soon drop or refuse messages, because the queue is near its length limit, " +
-		"as a queue with a limit of 1,000 or less always is. So meanwhile, messages and retries are sent at full speed. ",
-}
-
-const letGoRisk = "Those that fail can become dead letters. The first success releases the brake."
-
-// letGoCommands replace brakeCommands, because there is no pause to end.
-const letGoCommands remedy.Text = " `rabbitonce inspect QUEUE` lists the failures with the service's responses. " +
-	"After the fix, `rabbitonce dead-letters list QUEUE` shows what you can retry."
-
-const pauseToStopRejections remedy.Text = " To stop the dead letters meanwhile, first make sure that the queue has no TTL or " +
-	"length limit: `rabbitonce check` says whether it sees those of a policy. " +
-	"Then run `rabbitonce pause QUEUE --all-replicas`, and after the fix `rabbitonce resume QUEUE --all-replicas`."
-
-// retryNeedsAnID corrects what the hint suggests: a repair of the publisher does not reach the earlier messages.
-const retryNeedsAnID remedy.Text = " These dead letters still lack an ID, so a retry works only after you have changed " +
-	"DEDUP_ID_FROM or DEDUP_ON_MISSING_ID. Otherwise have them published again."
-
-const doNotPause remedy.Text = " Do not pause the queue for long, or the broker drops or refuses messages."
-
 // brakeOn returns a notice if the queue holds retries or all messages, because too many failed in a row.
 func brakeOn(s *Snapshot) *Notice {
 	state := s.Brake
@@ -97,7 +46,92 @@ func brakeOn(s *Snapshot) *Notice {
 		return nil
 	}
 
-	cause := state.Failure.Cause()
+	notice := state.describe()
+	notice.Said = s.brakeDetails()
+	notice.Since = state.Since
+	if state.Yielding {
+		notice.Meanwhile = "This replica leaves the messages to the queue's other consumers, and tries one now and then."
+	}
+	notice.Meanwhile += " The first success releases the brake."
+
+	advice := output.Sentence(state.Hint)
+	if why := state.Failure.WhyUnknown; why.IsOwnLimit() {
+		advice = s.Setup.ForUnknown(why)
+	}
+	notice.Remedy = remedy.Prose(advice) + " " + notice.Remedy
+	return notice
+}
+
+// describe says what the brake holds. The remedy is the step that follows the hint.
+func (b *Brake) describe() *Notice {
+	const endWait = "After the repair, run `rabbitonce retry-now QUEUE`. " +
+		"If only these messages are bad, `rabbitonce resume QUEUE --release-brake` lets them become dead letters."
+
+	if b.LetGo != NotLetGo {
+		return b.describeLetGo()
+	}
+
+	notice := &Notice{
+		What:      "the brake is on: too many messages failed in a row",
+		Cause:     b.Failure.Cause(),
+		Meanwhile: "One message is tried at a time, with pauses of up to 5 minutes. Each can still become a dead letter.",
+		Remedy:    endWait,
+	}
+	if b.Holds == "retries" {
+		notice.Severity = SeverityWarning // new messages are not slowed down
+		notice.What = "the brake is on for retries: too many attempts failed in a row"
+		notice.Meanwhile = "New messages are sent at once. One retry is sent at a time, with pauses of up to 5 minutes."
+		notice.Page = "runbooks/RabbitonceRetriesHeld.md"
+		if notice.Cause != "" {
+			notice.Cause += ", so retries are held"
+		}
+	}
+
+	if b.Timed {
+		notice.Meanwhile += " Rejections hold the queue for five minutes at most, unless another consumer can take it."
+	}
+	if b.Unkept {
+		notice.Meanwhile += " Rejections hold the queue without a time limit, because their dead letters could be lost."
+	}
+	return notice
+}
+
+// describeLetGo is describe for a brake that has stopped holding.
+func (b *Brake) describeLetGo() *Notice {
+	const atFullSpeed = "Messages are sent at full speed, and those that fail can become dead letters."
+
+	if b.LetGo == LetGoByRejections {
+		return &Notice{
+			Severity:  SeverityWarning, // new messages are not slowed down
+			What:      "many messages in a row are rejected, and the brake does not hold them",
+			Cause:     b.Failure.Cause(),
+			Meanwhile: atFullSpeed,
+			Remedy:    "`rabbitonce dead-letters QUEUE` shows them by cause, with the next step.",
+			Page:      "3-run/troubleshooting.md#many-messages-fail-in-a-row",
+		}
+	}
+
+	risk := "The broker would soon drop waiting messages, because of the queue's TTL or their own expiration. "
+	if b.LetGo == LetGoByLength {
+		risk = "The broker would soon drop or refuse messages, because the queue is near its length limit. "
+	}
+	notice := &Notice{
+		What:      "too many attempts failed in a row, but the brake cannot hold this queue",
+		Cause:     b.Failure.Cause(),
+		Meanwhile: risk + atFullSpeed,
+		Remedy:    "Do not pause the queue for long, or the broker drops or refuses messages.",
+		Page:      "3-run/brake.md#queues-that-drop-messages",
+	}
+	if b.Holds == "retries" {
+		notice.Severity = SeverityWarning
+	}
+	return notice
+}
+
+// brakeDetails describes the latest failure, and says when the next attempt is made.
+func (s *Snapshot) brakeDetails() string {
+	state := s.Brake
+
 	details := fmt.Sprintf("%d in a row; the last: %s", state.InARow, state.Last)
 	switch {
 	case state.LetGo != NotLetGo: // new messages wait for no pause
@@ -107,91 +141,10 @@ func brakeOn(s *Snapshot) *Notice {
 		details += "; next attempt as soon as one is due"
 	}
 
-	// Quote the service's response to the latest failure with the same cause.
+	cause := state.Failure.Cause()
 	latest := slices.IndexFunc(s.Failures, func(f RecentFailure) bool { return f.Failure.Cause() == cause })
 	if latest >= 0 && s.Failures[latest].Response != "" {
 		details += "; response: " + s.Failures[latest].Response
 	}
-
-	commands := brakeCommands
-	if state.LetGo != NotLetGo {
-		commands = s.adviceAfterLettingGo()
-	}
-
-	notice := &Notice{
-		What:      "the brake is on: too many messages failed in a row",
-		Cause:     cause,
-		Meanwhile: brakeEffect,
-		Remedy:    remedy.Prose(output.Sentence(state.Hint)) + commands,
-		Said:      details,
-		Since:     state.Since,
-	}
-	if why := state.Failure.WhyUnknown; why.IsOwnLimit() {
-		notice.Remedy = remedy.Prose(s.Setup.ForUnknown(why)) + commands
-	}
-	if state.Holds == "retries" {
-		notice.Severity = SeverityWarning // new messages are not slowed down
-		notice.What = "the brake is on for retries: too many attempts failed in a row"
-		notice.Meanwhile = heldRetriesEffect
-		notice.Page = "runbooks/RabbitonceRetriesHeld.md"
-		if cause != "" {
-			notice.Cause += ", so retries are held"
-		}
-	}
-
-	switch state.LetGo {
-	case LetGoByRejections:
-		notice.Severity = SeverityWarning // new messages are not slowed down
-		notice.What = "the brake has let go: many messages in a row are being rejected"
-		notice.Meanwhile = letGoEffects[state.LetGo] + letGoRisk
-		notice.Page = "3-run/brake.md#invalid-messages"
-	case LetGoByExpiry, LetGoByLength:
-		notice.What = "the brake has let go: too many attempts failed in a row, but the queue cannot wait"
-		notice.Cause = cause
-		notice.Meanwhile = letGoEffects[state.LetGo] + letGoRisk
-		notice.Page = "3-run/brake.md#queues-that-drop-messages"
-	case NotLetGo:
-		if state.Timed {
-			notice.Meanwhile += timedEffect
-		}
-		if state.Unkept {
-			notice.Meanwhile += unkeptEffect
-		}
-		if s.Drops.Retention.IsLimited() {
-			notice.Meanwhile += " The brake lets go if the broker would soon drop messages, but a pause does not."
-		}
-	}
-
-	if !strings.Contains(state.Hint, "FORWARD_HEALTH_PATH") {
-		notice.Remedy += s.healthPathAdvice()
-	}
-
-	if state.Yielding {
-		notice.Meanwhile = yieldingEffect
-	} else if s.hasHealthyPeer() {
-		notice.Remedy += " If only this replica's service is broken, `rabbitonce pause QUEUE` leaves the messages to the other replicas."
-	}
-	return notice
-}
-
-// adviceAfterLettingGo offers a pause only where nothing is known that would make it lose messages.
-func (s *Snapshot) adviceAfterLettingGo() remedy.Text {
-	advice := letGoCommands
-	if s.Brake.Failure.Reason == dedup.ReasonMissingID {
-		advice += retryNeedsAnID
-	}
-
-	isLimited := s.Brake.MessagesExpire || s.Drops.Retention.IsLimited()
-	switch {
-	case isLimited || s.Brake.LetGo != LetGoByRejections:
-		return advice + doNotPause
-	case len(s.Paused) > 0:
-		return advice
-	default:
-		return advice + pauseToStopRejections
-	}
-}
-
-func (s *Snapshot) hasHealthyPeer() bool {
-	return slices.ContainsFunc(s.Replicas, func(r Replica) bool { return r.Name != s.Replica && r.State == StateConsuming })
+	return details
 }

@@ -10,10 +10,8 @@ import (
 
 // The conditions in this file follow from the loss of a node of the broker's cluster.
 
-const lostConsumerRemedy = "Wait. If only the connection was lost, the broker returns them within 30 seconds. " +
-	"If a node of a cluster was lost, bring it back. " +
-	`To shorten the wait for a node on RabbitMQ 4.3, add "consumer-disconnected-timeout": 5000 to the queue's policy, ` +
-	"and make sure that rabbitonce can read policies."
+const lostConsumerRemedy = "Wait: if only the connection was lost, the broker returns them within 30 seconds. " +
+	"If a node of a cluster was lost, bring it back."
 
 // awaitsLostConsumer returns a notice if an ordered queue waits for the messages of its lost consumer.
 func awaitsLostConsumer(s *Snapshot) *Notice {

@@ -17,8 +17,7 @@ type StoreLoss struct {
 // problems for days.
 const storeLossShownFor = time.Hour
 
-const storeLossRemedy remedy.Text = "Unless the service stores each Idempotency-Key, " +
-	"avoid replays and look for work that was done twice. For settings that prevent a loss, run `rabbitonce check`."
+const storeLossRemedy remedy.Text = "Unless the service stores each Idempotency-Key, replay nothing, and look for work that was done twice."
 
 // storeLostRecords returns a notice if the store has lost records within storeLossShownFor.
 func storeLostRecords(s *Snapshot) *Notice {
@@ -40,8 +39,7 @@ func storeLostRecords(s *Snapshot) *Notice {
 
 	return &Notice{
 		What: "the store (" + s.StoreName() + ") lost records",
-		Meanwhile: "A message that was done before " + Clock(s.StoreLoss.At) + " can be sent again if it arrives again, " +
-			"and is not flagged, unless a replica has written its success again. " +
+		Meanwhile: "A message that was done before " + Clock(s.StoreLoss.At) + " can be processed again if it arrives again. " +
 			"This notice ends an hour after the loss.",
 		Remedy: remedy.Prose(cause) + storeLossRemedy,
 		Since:  s.StoreLoss.At,

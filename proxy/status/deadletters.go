@@ -2,10 +2,8 @@ package status
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
-	"rabbitonce/dedup"
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/output/remedy"
 	"rabbitonce/proxy/status/failure"
@@ -16,21 +14,8 @@ import (
 const ConditionDeadLetters = "dead-letters"
 
 // DeadLetterRemedy says how to deal with the dead letters of QUEUE.
-const DeadLetterRemedy remedy.Text = "`rabbitonce console` shows them by cause in a browser, where you can retry, " +
-	"correct or discard them. " +
-	"In a terminal, `rabbitonce dead-letters QUEUE` does that. " +
-	"If the reason is unknown-outcome, first check whether the service did the work. For many, one query does that: " +
-	"begin with `rabbitonce dead-letters list QUEUE --reason unknown-outcome --by PLACE --values`, with a PLACE such as json:/orderId."
-
-const rejectModeEffect = "The broker sent them to the queue's dead-letter exchange (DEADLETTER_MODE=reject). " +
-	"If it could not route them to a queue, it has dropped them."
-
-const rejectModeRemedy remedy.Text = "`rabbitonce inspect QUEUE` shows the reasons of this replica's dead letters that have an ID. " +
-	"Check that this exchange routes the key QUEUE to a queue: a retried or redriven message has that key. " +
-	"`rabbitonce check` names a missing binding, if it can read policies. " +
-	"If a reason is unknown-outcome, first look in the service, and do what `rabbitonce inspect QUEUE ID` says. " +
-	"If it is conflict, first discard that dead letter, or send it under a new ID. " +
-	"For the others, fix the cause, then run `rabbitonce redrive QUEUE --from NAME` with the name of that queue."
+const DeadLetterRemedy remedy.Text = "Run `rabbitonce dead-letters QUEUE`, which shows them by cause, with the next step. " +
+	"`rabbitonce console` does the same in a browser."
 
 // DeadLettersWait begins the notice of a queue whose dead letters could be counted.
 const DeadLettersWait = "dead letters are waiting"
@@ -68,44 +53,36 @@ func deadLetters(s *Snapshot) *Notice {
 		}
 	}
 
-	switch {
-	case s.DeadLetterQueue == "": // DEADLETTER_MODE=reject
-		notice.Meanwhile = rejectModeEffect
-		notice.Remedy = rejectModeRemedy
-	case s.Reasons[dedup.ReasonConflict.String()] > 0:
-		notice.Remedy += " If the reason is conflict, compare the message with the first that had its ID. " +
-			failure.ConflictAdvice + "."
+	if s.DeadLetterQueue == "" { // DEADLETTER_MODE=reject
+		notice.Meanwhile = "The broker sent them to the queue's dead-letter exchange (DEADLETTER_MODE=reject). " +
+			"If it could not route them to a queue, it has dropped them."
+		notice.Remedy = "Before you send one again, run `rabbitonce inspect QUEUE ID`, which says whether its work may be done."
 	}
 
-	notice.Remedy += s.preventionAdvice() + s.healthPathAdvice()
+	if advice := s.Setup.ForUnknown(s.latestUnknownCause()); advice != "" {
+		notice.Remedy += " " + remedy.Prose(advice)
+	}
 	return notice
 }
 
-// preventionAdvice returns sentences to append to a remedy, which say how to avoid the unknown outcomes among this
-// replica's latest dead letters. It returns "" if it knows of none.
-func (s *Snapshot) preventionAdvice() remedy.Text {
-	var causes []unknown.Cause
-	for _, f := range s.latestDeadLetters() {
-		causes = append(causes, f.Failure.WhyUnknown)
+// latestUnknownCause returns the cause of this replica's latest dead letter with an unknown outcome, or zero. The list of
+// failures also keeps the dead letters that an operator has removed, so only as many count as are waiting.
+func (s *Snapshot) latestUnknownCause() unknown.Cause {
+	waiting := int(s.Recent.Sums[TallyDeadLetters])
+	if s.DeadLettersWaiting != nil {
+		waiting = *s.DeadLettersWaiting
 	}
 
-	advice := s.Setup.ForUnknown(causes...)
-	if advice == "" {
-		return ""
+	for _, f := range s.Failures {
+		if f.Failure.Kind != failure.DeadLetter || waiting == 0 {
+			continue
+		}
+		if f.Failure.WhyUnknown != 0 {
+			return f.Failure.WhyUnknown
+		}
+		waiting--
 	}
-	return remedy.Prose(" Then remove the cause of the unknown outcomes. " + advice)
-}
-
-// latestDeadLetters returns those of this replica that may still be waiting. The list of failures also keeps the ones
-// that an operator has removed.
-func (s *Snapshot) latestDeadLetters() []RecentFailure {
-	isOther := func(f RecentFailure) bool { return f.Failure.Kind != failure.DeadLetter }
-	listed := slices.DeleteFunc(slices.Clone(s.Failures), isOther)
-
-	if s.DeadLettersWaiting == nil {
-		return slices.DeleteFunc(listed, func(f RecentFailure) bool { return !f.isRecent() })
-	}
-	return listed[:min(len(listed), *s.DeadLettersWaiting)]
+	return 0
 }
 
 // describeDeadLetterCount says how many dead letters wait, and what that count covers. The count must be known.

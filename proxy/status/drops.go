@@ -57,9 +57,6 @@ func describeStop(found *drops.Finding) string {
 	return fmt.Sprintf("the queue was stopped from %s to %s, which %s", Clock(found.Began), Clock(found.Until), strings.Join(causes, " and "))
 }
 
-// earlierStops follows a redrive. The notice describes only the latest stop, and the exchange may be newer than the others.
-const earlierStops = " To include earlier stops, move --since back. What was dropped before the queue had the exchange must be resent."
-
 // adviseRecovering says how to get back the messages that the broker has dropped.
 func (s *Snapshot) adviseRecovering(found *drops.Finding) remedy.Text {
 	r := found.Retention
@@ -75,43 +72,35 @@ func (s *Snapshot) adviseRecovering(found *drops.Finding) remedy.Text {
 		}
 
 		return search + ". If the queue has one, run " + redriveDropped(found, "NAME") + " with the name of the queue behind it." +
-			earlierStops + " If the queue has none, " + adviseResending(found)
+			" If the queue has none, " + adviseResending(found)
 	}
 
-	const options = " If there are many, add a --rate that the service keeps up with, or the broker drops them again." + earlierStops
 	if len(r.KeptIn) == 1 {
-		return "When the queue is consumed again, run " + redriveDropped(found, r.KeptIn[0]) + "." + options
+		return "When the queue is consumed again, run " + redriveDropped(found, r.KeptIn[0]) + "."
 	}
 
 	// The dead-letter queue is bound beside the team's queue, for retried messages.
 	if own := slices.Index(r.KeptIn, s.DeadLetterQueue); own >= 0 && len(r.KeptIn) == 2 {
 		return "When the queue is consumed again, run " + redriveDropped(found, r.KeptIn[1-own]) +
-			" and " + redriveDropped(found, r.KeptIn[own]) + "." + options
+			" and " + redriveDropped(found, r.KeptIn[own]) + "."
 	}
 
 	return remedy.Sprintf("Find the queue that is bound to the exchange %q: ", r.Exchange) +
 		s.rabbitmqctl("list_bindings") + ". " +
-		"When the stop is over, run " + redriveDropped(found, "NAME") + " with that queue's name." + options
+		"When the stop is over, run " + redriveDropped(found, "NAME") + " with that queue's name."
 }
 
-// adviseResending says what to do about messages that no exchange has kept. It continues a sentence.
+// adviseResending says what to do about messages that no exchange has kept. It continues a sentence. It asks only for
+// those that the service lacks, because the store may have no record of the others.
 func adviseResending(found *drops.Finding) remedy.Text {
-	const prevention = " To keep such messages in future, give the queue a dead-letter exchange: `rabbitonce check` says how."
+	const resend = "have the publishers resend what the service lacks, with the same IDs and bodies. "
 
 	if found.PublishedSince.IsZero() {
-		return "have the publishers resend every message that the service lacks, with the same IDs and bodies. " +
-			"The queue had a backlog of unknown age, so lost messages can be much older than the stop." + prevention
+		return resend + "The queue had a backlog of unknown age, so lost messages can be much older than the stop."
 	}
 
 	since := found.PublishedSince.Truncate(time.Minute).UTC().Format(time.RFC3339)
-
-	return remedy.Sprintf("have the publishers resend all messages since %s, with the same IDs and bodies. ", since) +
-		"That is before the stop, because messages that were already waiting can be lost too. Go back further for an earlier stop. " +
-		"rabbitonce skips a message that its store records as done. " +
-		"It has no records from before its first start, from before a loss, or beyond DEDUP_RETENTION: " +
-		"of such messages, resend only what the service lacks. " +
-		"Do the same in observe mode, for messages without an ID, or if another consumer shares the queue." +
-		prevention
+	return remedy.Sprintf(resend+"Check all messages since %s.", since)
 }
 
 // redriveDropped selects by reason, because the same queue can hold rejected messages whose work may be done. It selects

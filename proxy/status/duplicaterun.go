@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"rabbitonce/proxy/output"
-	"rabbitonce/proxy/output/remedy"
 )
 
 // DuplicateRun describes the latest long run of duplicates.
@@ -14,10 +13,8 @@ type DuplicateRun struct {
 	Last   time.Time `json:"last"`
 }
 
-const duplicateRunRemedy remedy.Text = "If a publisher has only resent them, do nothing. " +
-	"If their work is still missing, as after a restore, follow " + output.ManualAddress + "docs/3-run/replays.md. " +
-	"Forget only the IDs whose work is missing, or work may be done twice. " +
-	"To count the records of such a list, run `rabbitonce forget QUEUE --done --ids FILE --dry-run`."
+const duplicateRunRemedy = "If a publisher has only resent them, do nothing. " +
+	"If their work is still missing, as after a restore, follow " + output.ManualAddress + "docs/3-run/replays.md."
 
 // onlyDuplicates returns a notice for a while after a long run of duplicates.
 func onlyDuplicates(s *Snapshot) *Notice {

@@ -21,8 +21,8 @@ func unrecordedResults(s *Snapshot) *Notice {
 	}
 	return &Notice{
 		What:      "results could not be recorded in the last 15 minutes",
-		Meanwhile: "The messages were processed and acknowledged. A duplicate of one would be processed a second time.",
-		Remedy:    "Check the store: it was down or slow. The log names the messages.",
+		Meanwhile: "The messages were processed and acknowledged. A duplicate of one can be processed a second time.",
+		Remedy:    "The store was down or slow. Do not publish these messages again: the log names them.",
 	}
 }
 
@@ -35,16 +35,8 @@ func unclaimableMessages(s *Snapshot) *Notice {
 		What: "messages cannot be claimed",
 		Meanwhile: "Their keys in the store hold another program's data. They are retried every 30 seconds. " +
 			"Other messages are processed.",
-		Remedy: "`rabbitonce inspect QUEUE` lists them. " +
-			"Find the program that writes under the same DEDUP_PREFIX, then delete the keys.",
+		Remedy: "Find the program that writes under the same DEDUP_PREFIX. `rabbitonce inspect QUEUE` lists the messages.",
 	}
-}
-
-// timeoutAdvice never advises a higher concurrency, which multiplies the work if requests time out in line.
-func (s *Snapshot) timeoutAdvice() remedy.Text {
-	return remedy.Prose(s.Setup.ForUnknown(unknown.Timeout)) +
-		" If they never end, keep the timeout, and check the service for a lock, a full pool or a slow database. " +
-		"`rabbitonce inspect QUEUE` lists the requests in flight."
 }
 
 // hangingRequests returns a notice if a request has long been unanswered, other messages wait, and none succeeds.
@@ -58,18 +50,15 @@ func hangingRequests(s *Snapshot) *Notice {
 	}
 
 	notice := &Notice{
-		What: "the service accepts requests but does not answer them",
-		Meanwhile: "Other messages wait: for a free slot, for their next attempt, or for the lease of an earlier request. " +
-			"A request times out after FORWARD_TIMEOUT, and its outcome is then unknown.",
-		Remedy: s.timeoutAdvice(),
-		Since:  *s.Oldest,
+		What:      "the service accepts requests but does not answer them",
+		Meanwhile: "Other messages wait. A request that times out has an unknown outcome.",
+		Remedy:    remedy.Prose(s.Setup.ForUnknown(unknown.Timeout)),
+		Since:     *s.Oldest,
 	}
 	if !s.hasTimedOut() {
 		notice.Severity = SeverityInfo
 		notice.What = "messages wait behind long requests"
-		notice.Remedy = "Nothing, if the work takes this long. Raise FORWARD_CONCURRENCY only if the service has idle workers: " +
-			"requests that wait for a worker can time out, and still run. " +
-			"`rabbitonce inspect QUEUE` lists the requests in flight."
+		notice.Remedy = "Nothing, if the work takes this long. Otherwise look in the service for a lock."
 	}
 	return notice
 }
@@ -81,16 +70,13 @@ func (s *Snapshot) hasTimedOut() bool {
 
 	return slices.ContainsFunc(s.Failures, func(f RecentFailure) bool {
 		isUnanswered := f.Failure.Status == 0 || proxyprobe.IsGatewayError(f.Failure.Status)
-		return hasUnknownOutcome(f.Failure) && isUnanswered && s.Oldest.Sub(f.At) < shortly
+		return f.Failure.HasUnknownOutcome() && isUnanswered && s.Oldest.Sub(f.At) < shortly
 	})
 }
 
 func (s *Snapshot) succeededInLastMinute() bool { return s.Recent.Rates[TallyDone] > 0 }
 
-const retriesRemedy remedy.Text = "`rabbitonce inspect QUEUE` lists them with their reasons. " +
-	"If the service failed or deferred them (5xx, 429, 503), " +
-	"check its log. Messages of a killed replica wait until their claims expire, " +
-	"or with a search up to three minutes longer. By default, they then become dead letters (FORWARD_ON_UNKNOWN)."
+const failureRemedy = "Read in the service's log why they fail. `rabbitonce inspect QUEUE` lists them with the service's responses."
 
 // onlyRetries returns a notice if messages wait for a retry and none succeeds. The brake has its own notice.
 func onlyRetries(s *Snapshot) *Notice {
@@ -111,7 +97,11 @@ func onlyRetries(s *Snapshot) *Notice {
 	notice := &Notice{
 		What:      "no message succeeded in the last minute, and messages wait for their next attempt",
 		Meanwhile: "A failed or deferred message is retried with growing pauses.",
-		Remedy:    retriesRemedy + s.healthPathAdvice(),
+		Remedy:    failureRemedy,
+	}
+	if s.hasOnlyInheritedWaits() {
+		notice.Meanwhile = "They wait for an earlier attempt, whose request may still be running, or whose retry is not due yet."
+		notice.Remedy = "This ends by itself, and a restart does not shorten it. `rabbitonce inspect QUEUE` lists the messages."
 	}
 
 	willBeRetried := func(f RecentFailure) bool { return f.Next != nil && !f.Failure.Scheduled }
@@ -139,19 +129,16 @@ func (s *Snapshot) scheduledRetries() (count int) {
 	return count
 }
 
-const setAsideEffect = "They stay in their queue, unacknowledged, and are tried again every 25 minutes. " +
-	"A delivery limit may drop them " +
-	"in the end. Other messages are processed, unless ORDERING makes them wait."
-
 // setAsideMessages returns a notice if messages are too large for the memory limit or for a dead letter.
 func setAsideMessages(s *Snapshot) *Notice {
 	if s.SetAside == 0 {
 		return nil
 	}
 	return &Notice{
-		What:      "messages are too large and have been set aside",
-		Meanwhile: setAsideEffect,
-		Remedy:    "The log names each message and the limit to raise: this process's memory, or the broker's max_message_size.",
+		What: "messages are too large and have been set aside",
+		Meanwhile: "They are tried again every 25 minutes, until a delivery limit drops them. " +
+			"Other messages are processed, unless ORDERING makes them wait.",
+		Remedy: "The log names each message and the limit to raise: this process's memory, or the broker's max_message_size.",
 	}
 }
 

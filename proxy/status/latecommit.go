@@ -6,7 +6,7 @@ import (
 	"rabbitonce/proxy/status/failure"
 )
 
-// awaitsLateCommit returns a notice if an ordered message waits for the request of a replica that has crashed.
+// awaitsLateCommit returns a notice if an ordered message waits for a request whose answer was not recorded.
 func awaitsLateCommit(s *Snapshot) *Notice {
 	if !s.Ordered {
 		return nil
@@ -18,12 +18,11 @@ func awaitsLateCommit(s *Snapshot) *Notice {
 		}
 
 		return &Notice{
-			What:      "a request of a lost replica may still save its work",
+			What:      "a request without a recorded answer may still save its work",
 			Meanwhile: "Its message waits, so that the work is not done twice. Because of ORDERING, the messages behind it wait too.",
-			Remedy: "This ends by itself, and a restart does not shorten it. `rabbitonce inspect QUEUE` lists the message. " +
-				"Find out why the replica was killed or lost the store.",
-			Said:  "the next search is at " + Clock(*f.Next),
-			Since: f.At,
+			Remedy:    "This ends by itself, and a restart does not shorten it. `rabbitonce inspect QUEUE` lists the message.",
+			Said:      "the next search is at " + Clock(*f.Next),
+			Since:     f.At,
 		}
 	}
 	return nil

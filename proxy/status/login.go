@@ -11,10 +11,7 @@ func loginFails(s *Snapshot) *Notice {
 	return quoting(s.Quotes.Health, s.Service.ifDown(Notice{
 		What:      "the login gives no session that the service accepts",
 		Meanwhile: "Messages wait in the queue, and no attempt is used up. Failed logins are spaced out, so that the account is not locked.",
-		Remedy: "Correct what the error names. If the login works and the service refuses a fresh session, " +
-			"look for a used-up quota or missing rights. A changed FORWARD_LOGIN_PASSWORD_FILE is tried within seconds, " +
-			"or a minute under FORWARD_RATE, and other settings need a restart. " +
-			"After a repair in the service, `rabbitonce retry-now QUEUE` logs in at once.",
+		Remedy:    "Correct what the error names. After a repair in the service, `rabbitonce retry-now QUEUE` logs in at once.",
 	}))
 }
 
@@ -28,8 +25,7 @@ func loginIsRefused(s *Snapshot) *Notice {
 	return &Notice{
 		What:      "the login has failed: the queue will wait when its session ends",
 		Meanwhile: "Messages are sent with the previous session while that lasts.",
-		Remedy: "Correct what the error names. The next message tries a changed FORWARD_LOGIN_PASSWORD_FILE, " +
-			"and other settings need a restart. After a repair in the service, `rabbitonce retry-now QUEUE` lets the next message log in.",
-		Said: s.RefusedLogin,
+		Remedy:    "Correct what the error names. After a repair in the service, `rabbitonce retry-now QUEUE` lets the next message log in.",
+		Said:      s.RefusedLogin,
 	}
 }

@@ -1,10 +1,6 @@
 package status
 
-import (
-	"rabbitonce/dedup"
-	"rabbitonce/proxy/output"
-	"rabbitonce/proxy/output/remedy"
-)
+import "rabbitonce/proxy/output"
 
 // retriesAreMissing returns a notice if retries have long been due, although the queue has run empty.
 //
@@ -15,16 +11,11 @@ func retriesAreMissing(s *Snapshot) *Notice {
 		return nil
 	}
 
-	var ending remedy.Text = "If none is lacking, `rabbitonce pause QUEUE --all-replicas --for 5s` ends this notice."
-	if s.StoreKind == dedup.StoreMemory { // it has no pause of all replicas
-		ending = "If none is lacking, a restart ends this notice. With DEDUP_STORE=memory, that also forgets which messages are done."
-	}
-
 	return &Notice{
 		What:      "retries have not come back from the broker",
 		Meanwhile: "They are stuck in a wait queue, have expired, were deleted, or another program took them.",
-		Remedy: "The log names up to ten. Delete no wait queue: it can hold them although it shows none as ready. " +
-			"Resend only work that your service lacks, with the same ID and body. " + ending,
+		Remedy: "The log names up to ten: check whether the service has their work. " +
+			"Delete no wait queue: it can hold them although it shows none as ready.",
 		Said: "at least " + output.Plural(s.Symptoms.MissingRetries, "message"),
 	}
 }

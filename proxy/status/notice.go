@@ -39,8 +39,7 @@ type Snapshot struct {
 
 	StoreRisks []claimtable.Warning `json:"-"` // the settings by which Redis forgets, if that repeats this queue's work
 
-	HasHealthPath bool
-	Quotes        forward.Quotes `json:"-"`
+	Quotes forward.Quotes `json:"-"`
 }
 
 // OmitResponses removes the service's responses, which may hold payload. Only the admin API may show them.
@@ -53,6 +52,8 @@ func (s *Snapshot) OmitResponses() {
 
 // Notice explains a condition of a queue to an operator who does not know rabbitonce. The page, `inspect QUEUE` and
 // `check` show it while the condition lasts, and the worst one from SeverityWarning up is the page's headline.
+//
+// A notice says what happened, its likeliest cause and one safe step. Other causes and later steps belong on its Page.
 //
 // Notices are derived from a Snapshot, and are not in /status, which has the facts behind them. process/notices.go logs
 // them and exports their metric. It logs each new What, so a count or a duration belongs in Said. Package warning says
@@ -136,8 +137,8 @@ var Conditions = slices.Concat(holds, []Condition{
 	{"unrecorded", SeverityWarning, unrecordedResults, "runbooks/RabbitonceUnrecorded.md"},
 	{"unclaimable", SeverityWarning, unclaimableMessages, "runbooks/RabbitonceUnclaimable.md"},
 	{"set-aside", SeverityWarning, setAsideMessages, "5-reference/sizing.md#large-messages"},
-	{"unlisted-2xx", SeverityWarning, unlistedAnswers, "5-reference/http.md#changing-what-a-status-means"},
-	{"resent", SeverityWarning, slowResend, "runbooks/RabbitonceUnknownOutcomes.md"},
+	{"unlisted-2xx", SeverityWarning, unlistedAnswers, "3-run/troubleshooting.md#requests-fail"},
+	{"resent", SeverityWarning, slowResend, "runbooks/RabbitonceUnknownOutcomes.md#if-the-message-was-sent-again"},
 	{"hanging", SeverityWarning, hangingRequests, "3-run/troubleshooting.md#it-is-slow"},
 	{"slow-failures", SeverityWarning, slowFailures, "3-run/troubleshooting.md#it-is-slow"},
 	{"slow-store", SeverityWarning, storeLimitsSpeed, "5-reference/sizing.md#a-slow-store"},
@@ -147,12 +148,12 @@ var Conditions = slices.Concat(holds, []Condition{
 	{"late", SeverityWarning, workIsLate, "runbooks/RabbitonceWorkLate.md"},
 	{"not-moving", SeverityStopped, notMoving, "runbooks/RabbitonceNotMoving.md"},
 	{"falling-behind", SeverityWarning, fallingBehind, "runbooks/RabbitonceFallingBehind.md"},
-	{"dropped", SeverityWarning, brokerMayHaveDropped, "5-reference/policies.md#while-the-queue-is-stopped"},
+	{"dropped", SeverityWarning, brokerMayHaveDropped, "3-run/troubleshooting.md#an-outage-has-outlasted-a-ttl"},
 	{"unrouted-retries", SeverityWarning, retriesAreUnrouted, "5-reference/rabbitmq.md#your-dead-letter-exchange"},
 	{"expired-calls", SeverityWarning, callsExpire, "5-reference/policies.md#calls-that-expire-before-they-are-sent"},
 	{"shared-id", SeverityWarning, sharedIDs, "2-adopt/conflicts.md#conflicts"},
 	{"empty-body", SeverityWarning, emptyBodySkipped, "5-reference/message-ids.md#empty-bodies"},
-	{ConditionDeadLetters, SeverityWarning, deadLetters, "runbooks/RabbitonceDeadLettersWaiting.md"},
+	{ConditionDeadLetters, SeverityWarning, deadLetters, "runbooks/RabbitonceDeadLetters.md"},
 	{"other-consumers", SeverityWarning, otherConsumers, "runbooks/RabbitonceOtherConsumer.md"},
 	{"duplicates", SeverityInfo, onlyDuplicates, "3-run/replays.md#if-the-replay-came-first"},
 	{"missing-id", SeverityWarning, missingIDObserved, "5-reference/message-ids.md#missing-ids"},

@@ -124,15 +124,11 @@ func alarmHoldsRetries(s *Snapshot) *Notice {
 	}
 }
 
-const unpublishedDeadLettersEffect = "Dead letters wait in this process or in a wait queue, and are not sent to the service again. " +
-	"Other messages are " +
-	"processed, unless the wait queue refuses too and the waiting ones fill the prefetch."
-
 // deadLetterPublishingDown returns a notice if the broker does not accept dead letters.
 func deadLetterPublishingDown(s *Snapshot) *Notice {
 	return s.DeadLetters.ifDown(Notice{
 		What:      "dead letters cannot be published",
-		Meanwhile: unpublishedDeadLettersEffect,
+		Meanwhile: "Dead letters wait in this process or in a wait queue, and are not sent to the service again.",
 		Remedy: "The broker's error names the cause: " +
 			"a missing or full dead-letter queue, a permission, or an alarm (memory, disk).",
 	})
@@ -142,11 +138,9 @@ func deadLetterPublishingDown(s *Snapshot) *Notice {
 func waitQueuePublishingDown(s *Snapshot) *Notice {
 	return s.WaitQueues.ifDown(Notice{
 		What: "messages cannot be moved to wait queues",
-		Meanwhile: "Messages wait for their retry in this process and count against the prefetch. " +
-			"Each restart or lost connection counts towards their delivery limit, at which the broker can drop them.",
-		Remedy: "The broker's error names the cause: a permission, a limit, or an alarm (memory, disk). " +
-			"Existing wait queues need the configure permission too, so that their arguments are verified. " +
-			"Until the cause is removed, raise PREFETCH to let other messages pass.",
+		Meanwhile: "Retries wait in this process, and can fill the prefetch. " +
+			"Each restart counts towards their delivery limit, at which the broker can drop them.",
+		Remedy: "The broker's error names the cause: a permission, a limit, or an alarm (memory, disk).",
 	})
 }
 

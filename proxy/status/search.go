@@ -9,6 +9,8 @@ const (
 	WhySearchUntestable = "untestable" // the latest work was purged, or the health path fails
 )
 
+const untrustedRemedy = "Correct what the error names. If the latest work was only deleted, the next success ends this."
+
 // searchEchoes returns the notice of a queue that does not start because of its search.
 func searchEchoes(s *Snapshot) *Notice {
 	return s.Service.ifDown(Notice{
@@ -33,9 +35,7 @@ func searchUntrusted(s *Snapshot) *Notice {
 	return quoting(s.Quotes.Search, s.Search.ifDown(Notice{
 		What:      "the service's search cannot be trusted",
 		Meanwhile: meanwhile,
-		Remedy: "Correct what the error names. If the latest work was only deleted, the next success ends this. " +
-			"To decide about each waiting message yourself, set FORWARD_ON_UNKNOWN=deadletter and restart rabbitonce. " +
-			"Keep the other settings. A retry of an unknown-outcome dead letter is then sent without a search.",
+		Remedy:    untrustedRemedy,
 	}))
 }
 
@@ -52,7 +52,7 @@ func searchFailsUnused(s *Snapshot) *Notice {
 		return quoting(s.Quotes.Search, s.Search.ifDown(Notice{
 			What:      "the service's search cannot be trusted",
 			Meanwhile: meanwhile,
-			Remedy:    "Correct what the error names. If the latest work was only deleted, the next success ends this.",
+			Remedy:    untrustedRemedy,
 		}))
 	case WhySearchUntestable:
 		return quoting(s.Quotes.Search, s.Search.ifDown(Notice{

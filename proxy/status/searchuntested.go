@@ -11,19 +11,15 @@ const (
 
 // reword gives a notice of the search, which may be nil, the headline and the remedy of an untested one.
 func (u Untested) reword(notice *Notice) *Notice {
-	const decideYourself = "To decide about each waiting message yourself, set FORWARD_ON_UNKNOWN=deadletter and restart rabbitonce."
-
 	switch {
 	case notice == nil:
 	case u == UntestedNoSuccess:
 		notice.What = "the search has not been tested yet"
-		notice.Remedy = "The next message that succeeds tests it. If none will come soon, publish one. " + decideYourself
-		notice.Page = "4-options/lookup.md#a-new-queue"
+		notice.Remedy = "The next message that succeeds tests it. If none will come soon, publish one."
 	case u == UntestedFoundBefore:
 		notice.What = "the search finds messages before they are sent"
 		notice.Remedy = "Search for what only this message's work leaves, such as its mark or the new state of its item. " +
-			"If these messages had only been processed before, the next new one ends this. " + decideYourself
-		notice.Page = "4-options/lookup.md#searching-without-a-mark"
+			"If these messages had only been processed before, the next new one ends this."
 	}
 	return notice
 }

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"rabbitonce/proxy/output"
-	"rabbitonce/proxy/status/hint"
 )
 
 // SlowResend is a resend after a search that was slow, as the request before it had been.
@@ -13,10 +12,8 @@ type SlowResend struct {
 	Took time.Duration
 }
 
-// The search waits three minutes past a timeout of 60 seconds or more. 30 seconds of those are the margin.
-const slowResendRemedy = `Search the logs of all replicas for "resending a message". Look up the mark or id of each line in the service, ` +
-	"and undo work that is there twice. To prevent this, pause the queue while the job that holds the lock runs. " +
-	"Or set FORWARD_TIMEOUT to the longest lock minus 150 seconds, but at least 60s. " + hint.RaiseOtherLimits
+const slowResendRemedy = `Search the logs of all replicas for "resending a message". ` +
+	"Look up the mark or id of each line in the service, and undo work that is there twice."
 
 // slowResend returns a notice if a search may have missed a request that was still running. A service that needs a
 // search has no inbox, so the resend may have doubled the work.

@@ -74,7 +74,7 @@ type Queue struct {
 
 	SlowStore *SlowStore `json:"slow_store,omitempty"` // nil unless the store limits the queue's speed
 
-	Unlisted *Unlisted `json:"unlisted_2xx,omitempty"` // nil without such an answer in the last 15 minutes
+	Unlisted *Unlisted `json:"unlisted_2xx,omitempty"` // nil once a success has followed, or after 15 minutes
 
 	DeadLettersWaiting *int `json:"dead_letters_waiting,omitempty"` // in DeadLetterQueue at the last reading; nil when unknown
 

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"rabbitonce/proxy/output/remedy"
-	"rabbitonce/proxy/status/hint"
 )
 
 // The conditions in this file are 2xx answers that do not count as a success.
@@ -22,19 +21,13 @@ type Unlisted struct {
 	Since       time.Time `json:"since"` // the first of these answers
 	Last        time.Time `json:"last"`
 
-	LacksText bool `json:"lacks_text,omitempty"` // the status is listed, but FORWARD_DONE_TEXT is missing
-
-	// These are set if the answer looks like an error: see forward.Why.IsFalseSuccess.
-	Problem string `json:"problem,omitempty"`
-	Remedy  string `json:"remedy,omitempty"`
+	LacksText bool   `json:"lacks_text,omitempty"` // the status is listed, but FORWARD_DONE_TEXT is missing
+	Problem   string `json:"problem,omitempty"`    // the answer looks like an error: see forward.Why.IsFalseSuccess
+	Remedy    string `json:"remedy,omitempty"`
 }
 
 // WaitingPrefix begins a Notice.What that goes on with the words of its error.
 const WaitingPrefix = "waiting: "
-
-const otherServerRemedy = "Look for a login page, a maintenance page or a fallback route. " +
-	"The queue resumes within seconds after it is gone. " +
-	"If this is your health path's own answer, correct that path or FORWARD_HEALTH_STATUS."
 
 // otherServerAnswers returns a notice if something other than the service, such as a login page, answers at its
 // address.
@@ -43,19 +36,16 @@ func otherServerAnswers(s *Snapshot) *Notice {
 		return nil
 	}
 	return &Notice{
-		What: WaitingPrefix + "something other than your service answers",
-		Meanwhile: "Messages wait in the queue. Those that got this answer have an unknown outcome, " +
-			"and follow FORWARD_ON_UNKNOWN.",
-		Remedy: otherServerRemedy,
-		Said:   s.Service.Problem + "; since " + Clock(s.Service.Since) + s.quote2xx(),
-		Since:  s.Service.Since,
+		What:      WaitingPrefix + "something other than your service answers",
+		Meanwhile: "Messages wait in the queue. Those that got this answer have an unknown outcome.",
+		Remedy: "Look for a login or maintenance page: the queue resumes within seconds of its end. " +
+			"If this is your health path's own answer, correct FORWARD_HEALTH_STATUS.",
+		Said:  s.Service.Problem + "; since " + Clock(s.Service.Since) + s.quote2xx(),
+		Since: s.Service.Since,
 	}
 }
 
-const otherPageRemedy = "If a login or maintenance page answered instead, set FORWARD_HEALTH_PATH and FORWARD_HEALTH_STATUS " +
-	"so that the health path fails with that page: it then holds the queue."
-
-// unlistedAnswers returns a notice if the service has recently given an answer that Unlisted describes.
+// unlistedAnswers returns a notice if the service has given an answer that Unlisted describes, and no success since.
 func unlistedAnswers(s *Snapshot) *Notice {
 	unlisted := s.Unlisted
 	if unlisted == nil {
@@ -69,21 +59,19 @@ func unlistedAnswers(s *Snapshot) *Notice {
 
 	notice := &Notice{
 		Meanwhile: "These outcomes are unknown. By default, each message becomes a dead letter, even if its work was done.",
+		Remedy:    remedy.Prose(unlisted.Remedy) + ".",
 		Said:      answered + "; last at " + Clock(unlisted.Last) + s.quote2xx(),
 		Since:     unlisted.Since,
 	}
 
 	switch {
 	case unlisted.Problem != "":
-		notice.What = "a success does not count: " + unlisted.Problem
-		notice.Remedy = remedy.Prose(unlisted.Remedy) + "."
+		notice.What = fmt.Sprintf("the service answered %d, but %s", unlisted.Status, unlisted.Problem)
 		notice.Page = "5-reference/http.md#answers-that-look-like-errors"
 	case unlisted.LacksText:
 		notice.What = fmt.Sprintf("your service answered %d without FORWARD_DONE_TEXT", unlisted.Status)
-		notice.Remedy = hint.NoDoneText + "."
 	default:
 		notice.What = fmt.Sprintf("your handler answered %d, but only %s counts", unlisted.Status, unlisted.Done)
-		notice.Remedy = remedy.Prose(hint.Unlisted(unlisted.Status)) + ". " + otherPageRemedy
 	}
 	return notice
 }

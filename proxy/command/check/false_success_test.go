@@ -64,7 +64,7 @@ func TestAMadeUpPathMustNotCountAsSuccess(t *testing.T) {
 func TestAnUnlistedSuccessOfTheDryRequestNamesTheSetting(t *testing.T) {
 	report := checkAnswering(t, 200, "OK", "FORWARD_STATUS_DONE=204", Options{dryRequest: true})
 
-	must.Contain(t, report.String(), "would be unknown", "a status of FORWARD_STATUS_DONE")
+	must.Contain(t, report.String(), "would be unknown", "answer 204 after the commit", "FORWARD_STATUS_DONE=200")
 }
 
 func TestALookupThatTheWebServerAnswersIsDoubted(t *testing.T) {

@@ -175,6 +175,9 @@ func (w *Watch) noteAnswer(result forward.Result, began time.Time) {
 	defer w.mu.Unlock()
 
 	w.lastSeenUp = time.Now()
+	if result.Outcome == forward.Done {
+		w.lastSuccess = w.lastSeenUp
+	}
 	w.probeJustPassed = false
 	w.considerTestLocked(result, began)
 

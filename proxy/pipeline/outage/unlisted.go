@@ -11,7 +11,7 @@ import (
 	"rabbitonce/proxy/status/hint"
 )
 
-// unlistedShownFor is how long the status page shows an unlisted 2xx.
+// unlistedShownFor is how long the status page shows an unlisted 2xx that no success follows.
 const unlistedShownFor = 15 * time.Minute
 
 // confirmsNothing reports whether an answer is a 2xx whose status FORWARD_STATUS_DONE lacks, or that lacks a batch's
@@ -60,21 +60,24 @@ func (w *Watch) noteUnlisted(result forward.Result) {
 	}
 	if result.Why.IsFalseSuccess() {
 		latest.Problem = result.Err.Error()
-		latest.Remedy = hint.NewSetup(w.Cfg, "").ForFalseSuccess(result.Why)
 	}
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	if earlier := w.recentUnlistedLocked(); earlier != nil {
+	setup := hint.NewSetup(w.Cfg, "")
+	setup.HasWorked = !w.lastSuccess.IsZero()
+	latest.Remedy = setup.ForUnconfirmed(result)
+
+	if earlier := w.lastingUnlistedLocked(); earlier != nil {
 		latest.Since = earlier.Since
 	}
 	w.unlisted = latest
 }
 
-// recentUnlistedLocked returns the latest unlisted 2xx, or nil if there was none within unlistedShownFor.
-func (w *Watch) recentUnlistedLocked() *status.Unlisted {
-	if w.unlisted == nil || time.Since(w.unlisted.Last) > unlistedShownFor {
+// lastingUnlistedLocked returns the latest unlisted 2xx, or nil if a success has followed it, or it is too old.
+func (w *Watch) lastingUnlistedLocked() *status.Unlisted {
+	if w.unlisted == nil || w.lastSuccess.After(w.unlisted.Last) || time.Since(w.unlisted.Last) > unlistedShownFor {
 		return nil
 	}
 	return w.unlisted
@@ -85,5 +88,5 @@ func (w *Watch) AddStatus(s *status.Queue) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	s.Unlisted = w.recentUnlistedLocked()
+	s.Unlisted = w.lastingUnlistedLocked()
 }

@@ -60,6 +60,7 @@ type Watch struct {
 	mu                 sync.Mutex
 	outage             *outage   // nil while the service is believed to be up
 	lastSeenUp         time.Time // when the service was last seen working
+	lastSuccess        time.Time // when an answer last confirmed the work
 	probeJustPassed    bool      // the latest answer was followed by a probe, which passed
 	lastAddressError   string    // the latest error of CheckAddress, or ""
 	trust              trust

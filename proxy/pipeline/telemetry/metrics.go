@@ -41,7 +41,7 @@ func (t *Telemetry) Counts() status.Counts {
 		status.TallyDuplicates: m.deliveries[message.Duplicate].value(),
 		status.TallyDeferred:   t.outcomes.deferred.Load(),
 		status.TallyFailed:     t.outcomes.failed.Load(),
-		status.TallyUnknown:    t.outcomes.unknown.Load(),
+		status.TallyUnknown:    t.outcomes.unknown.Load() + m.takeovers.value(),
 		status.TallyUnrecorded: m.unrecorded.value(),
 	}
 
@@ -115,8 +115,8 @@ func severity(outcome forward.Outcome) int {
 	return slices.Index(bestFirst, outcome)
 }
 
-// outcomeTotals counts outcomes by message. Unlike the request histogram, it includes those of jobs, of expired claims,
-// and of every message of a batch.
+// outcomeTotals counts outcomes by message. Unlike the request histogram, it includes those of jobs, and of every
+// message of a batch.
 type outcomeTotals struct {
 	failed   atomic.Uint64
 	deferred atomic.Uint64

@@ -86,7 +86,7 @@ func (t *Telemetry) RequestTotals() symptom.Totals {
 
 	return symptom.Totals{
 		Succeeded: counts[status.TallyDone] + t.metrics.deliveries[message.Unrecorded].value(),
-		Failed:    counts[status.TallyFailed] + counts[status.TallyUnknown] + rejected + t.refusals.Load(),
+		Failed:    counts[status.TallyFailed] + t.outcomes.unknown.Load() + rejected + t.refusals.Load(),
 
 		SlotFailures: t.slotFailures.Load(),
 		SlotTime:     time.Duration(t.slotTime.Load()),

@@ -4,18 +4,19 @@ import (
 	"time"
 
 	"rabbitonce/proxy/pipeline/message"
+	"rabbitonce/proxy/status/unknown"
 )
 
 // TookOver logs and counts the unknown outcome of an attempt whose claim has expired. next names the step that followed.
-// The request's duration is unknown too, so it is not in the histogram.
+// This replica has not sent that request, so it is neither in the histogram nor in the share of successes.
 func (t *Telemetry) TookOver(m *message.Message, attempt int, next string) {
 	t.metrics.takeovers.Inc()
-	t.outcomes.unknown.Add(1)
 
 	t.log.Warn("the outcome of a request is unknown: its replica crashed or lost the claim",
 		"id", m.LogID(),
 		m.Event.LogFields(),
 		"attempt", attempt,
+		"cause", unknown.NoAnswerRecorded,
 		"next", next)
 }
 

@@ -68,7 +68,7 @@ type queueMetrics struct {
 	lateClaims  prometheus.Counter
 	givenUp     prometheus.Counter
 	expired     prometheus.Counter
-	takeovers   prometheus.Counter
+	takeovers   *tally
 	requests    map[forward.Outcome]prometheus.Observer
 	endToEnd    prometheus.Observer
 }
@@ -90,7 +90,7 @@ func newQueueMetrics(v *Vectors, queue string, longWork bool) *queueMetrics {
 		lateClaims:  v.lateClaims.WithLabelValues(queue),
 		givenUp:     v.givenUp.WithLabelValues(queue),
 		expired:     v.expired.WithLabelValues(queue),
-		takeovers:   v.takeovers.WithLabelValues(queue),
+		takeovers:   &tally{series: v.takeovers.WithLabelValues(queue)},
 		requests:    seriesByLabel(v.requests.WithLabelValues, queue, requestOutcomes),
 		endToEnd:    v.endToEnd.WithLabelValues(queue),
 	}

@@ -70,6 +70,11 @@ func OfRequest(result forward.Result) Failure {
 	}
 }
 
+// HasUnknownOutcome reports whether f is a request with an unknown outcome, or its dead letter.
+func (f Failure) HasUnknownOutcome() bool {
+	return f.Kind == Request && f.Outcome == forward.Unknown || f.Reason == dedup.ReasonUnknownOutcome
+}
+
 // String describes the failure to an operator, for example "dead letter: rejected (status 422)".
 func (f Failure) String() string {
 	switch f.Kind {

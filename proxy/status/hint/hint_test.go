@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"rabbitonce/forward"
-	"rabbitonce/proxy/status/unknown"
 	"rabbitonce/proxy/test/kit/must"
 )
 
@@ -27,6 +26,7 @@ func TestAHintLeavesOutWhatIsRuledOut(t *testing.T) {
 	}
 
 	unlisted200 := forward.Result{Status: 200, Why: forward.WhyUnlisted2xx}
+	noText := forward.Result{Status: 200, Why: forward.WhyNoDoneText}
 
 	for name, c := range map[string]struct {
 		setup       Setup
@@ -37,17 +37,19 @@ func TestAHintLeavesOutWhatIsRuledOut(t *testing.T) {
 		"a surplus slash":        {withSlash, redirect("/orders"), "remove the final slash", "FORWARD_HEADERS"},
 		"a redirect to https":    {fresh, redirect("https://shop/orders"), "X-Forwarded-Proto", "credentials"},
 		"a redirect to a login":  {fresh, redirect("/users/sign_in"), "credentials", "X-Forwarded-Proto"},
-		"a redirect home":        {fresh, redirect("/"), "Accept: application/json", "slash"},
-		"401 at the start":       {fresh, answer(401, ""), "requires credentials", "error page"},
-		"401 after successes":    {worked, answer(401, ""), "error page", "requires credentials"},
+		"a redirect home":        {fresh, redirect("/"), "only if it is the handler itself", "slash"},
+		"401 at the start":       {fresh, answer(401, ""), "requires credentials", "earlier messages"},
+		"401 after successes":    {worked, answer(401, ""), "login has expired", "requires credentials"},
 		"Django's CSRF page":     {fresh, answer(403, "CSRF verification failed."), "CSRF", "credentials"},
 		"a deferred 409":         {fresh, answer(409, ""), "FORWARD_STATUS_REJECT=400,409,422", "rejects"},
-		"a rejected 409":         {worked, forward.Result{Outcome: forward.Reject, Status: 409}, "rejects these messages", "meanings"},
+		"a rejected 409":         {worked, forward.Result{Outcome: forward.Reject, Status: 409}, "rejects these messages", "FORWARD_STATUS"},
 		"a framework's 404":      {fresh, answer(404, "Cannot POST /orders"), "FORWARD_URL", "Traefik"},
-		"a deleted customer":     {worked, answer(410, "customer deleted"), "no longer exists", "does not know the path"},
+		"a deleted customer":     {worked, answer(410, "customer deleted"), "what it cannot find", "does not know the path"},
 		"502 with a health path": {probed, answer(502, ""), "proxy's timeout", "FORWARD_HEALTH_PATH"},
-		"200 with a health path": {probed, unlisted200, "FORWARD_STATUS_DONE", "FORWARD_HEALTH_PATH"},
-		"200 without one":        {fresh, unlisted200, "FORWARD_HEALTH_PATH", "PHP"},
+		"200 at the start":       {fresh, unlisted200, "set FORWARD_STATUS_DONE=200", "have succeeded"},
+		"200 after successes":    {worked, unlisted200, "have succeeded", "set FORWARD_"},
+		"no text at the start":   {fresh, noText, "set FORWARD_DONE_TEXT", "have succeeded"},
+		"no text any more":       {worked, noText, "have succeeded", "set FORWARD_"},
 		"500 with a health path": {probed, answer(500, ""), "the health path must check the database", "FORWARD_HEALTH_PATH"},
 		"500 without one":        {fresh, answer(500, ""), "FORWARD_HEALTH_PATH to a path that checks the database", "must check"},
 		"a crash":                {worked, forward.Result{Why: forward.WhyBroken}, "crash", "https://"},
@@ -63,22 +65,6 @@ func TestAHintLeavesOutWhatIsRuledOut(t *testing.T) {
 			must.Omit(t, hint, c.omits)
 		})
 	}
-}
-
-func TestEachRemedyForUnknownOutcomesIsGivenOnce(t *testing.T) {
-	setup := Setup{Timeout: time.Minute, Load: Load{}.With(4).With(8)}
-
-	for _, causes := range [][]unknown.Cause{
-		{unknown.SlowConnection},
-		{unknown.SlowConnection, unknown.Connection, 0, unknown.Timeout, unknown.Timeout},
-	} {
-		advice := setup.ForUnknown(causes...)
-
-		must.Equal(t, "remedies for workers", 1, strings.Count(advice, "up to 12 requests at once, from 2 queues"))
-		must.Equal(t, "remedies for proxies", 1, strings.Count(advice, "above FORWARD_TIMEOUT (60s)"))
-	}
-
-	must.Equal(t, "the advice for a known outcome", "", setup.ForUnknown(0))
 }
 
 func TestARateLimitOrHTTPSRulesOutTheUsualHint(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	drainBeforeRestart = "If the service was restarted, run rabbitonce drain before each restart, and rabbitonce drain --undo after it " +
-		"(" + output.ManualAddress + "docs/3-run/operations.md#before-the-service-stops). Otherwise look in its log for a crash"
+	drainBeforeRestart = "Look in the service's log for a crash. If it was restarted, run rabbitonce drain before each restart " +
+		"(" + output.ManualAddress + "docs/3-run/operations.md#before-the-service-stops)"
 
 	notAcceptable = "Read in its log why it cannot. " +
 		"If it needs another type than JSON, put an Accept header with that type into FORWARD_HEADERS"
@@ -21,16 +21,14 @@ func (s Setup) ForDeadLetter(result forward.Result) string {
 
 	advice := s.ForFalseSuccess(result.Why)
 	switch result.Why {
-	case forward.WhyServerError:
-		advice = s.forServerError(result.Status) + ". " + releaseBrake
+	case forward.WhyServerError, forward.WhyLate:
+		advice = s.forServerError()
 	case forward.WhyFormRedirect:
 		advice = s.forDoubtedRedirect(result)
 	case forward.WhyNotAcceptable:
 		advice = notAcceptable
 	case forward.WhyBroken:
 		advice = drainBeforeRestart
-	case forward.WhyLate:
-		advice = s.forDatabaseOutage()
 	}
 
 	if advice == "" {
@@ -39,14 +37,23 @@ func (s Setup) ForDeadLetter(result forward.Result) string {
 	return failure.WithAdvice(problem, advice)
 }
 
+// forServerError is the advice after an error of the service, as sentences without the last period.
+func (s Setup) forServerError() string {
+	const readCause = "Read the cause in the service's log. If its database is down, "
+
+	if s.HasHealthPath {
+		return readCause + "the health path must check the database, so that the queue waits"
+	}
+	return readCause + "set FORWARD_HEALTH_PATH to a path that checks the database, so that the queue waits"
+}
+
 // ForFalseSuccess returns the remedy for a success that looks like an error, as sentences without the last period. For any
 // other reason it returns "". No remedy lets an error count as done, or repeats work that may be done.
 func (s Setup) ForFalseSuccess(why forward.Why) string {
 	const (
 		textInBody     = "a text that only a success has, " + doneTextPlace
 		textInLocation = "a part of the Location that only a success has"
-		repairOrRetry  = "Repair what the response shows. " +
-			"Only if such an error never follows saved work, set FORWARD_FAIL_TEXT to a text that only errors have, which retries them"
+		readError      = "Read the error in the response, and remove its cause in the service"
 	)
 
 	switch why {
@@ -65,18 +72,15 @@ func (s Setup) ForFalseSuccess(why forward.Why) string {
 	case forward.WhyLoginRedirect:
 		return s.ifWorkIsDone(textInLocation) + ". Otherwise renew the login in FORWARD_HEADERS, or set FORWARD_LOGIN_URL"
 	case forward.WhyEchoedError:
-		return repairOrRetry + ". If the service only echoes the message, and never reports its own errors with a 2xx, set " +
+		return readError + ". If the service only echoes the message, and never reports its own errors with a 2xx, set " +
 			s.allSuccesses() + ": every error in the body of a 2xx then counts as done"
 	case forward.WhyErrorBody:
-		return repairOrRetry + ". " + s.ifWorkIsDone(textInBody)
+		return readError + ". " + s.ifWorkIsDone(textInBody)
 	case forward.WhyTroubleText:
-		return repairOrRetry + ". If this text is a success, set " + s.allSuccesses() +
-			": a failure that gets a 2xx, as after PHP's die, is then lost. " +
-			"So do that only if there is none, or if each has FORWARD_FAIL_TEXT"
+		return readError + ". If this text is a success, set " + s.allSuccesses() +
+			": a failure that gets a 2xx, as after PHP's die, is then lost. So do that only if there is none"
 	case forward.WhyEmptyFromProxy:
-		return "Check that a route of Caddy matches the host and path of FORWARD_URL. " +
-			"If the service did the work, let it answer 204, or use a newer Caddy, which adds Via. As a last resort, set " +
-			s.allSuccesses() + ", with which Caddy's own 200 and every error in the body of a 2xx count as done"
+		return "Check that a route of Caddy matches the host and path of FORWARD_URL. If the service did the work, let it answer 204"
 	default:
 		return ""
 	}

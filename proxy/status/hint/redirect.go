@@ -19,13 +19,12 @@ func (s Setup) forRedirect(result forward.Result) string {
 	}
 
 	if result.Status == http.StatusFound || result.Status == http.StatusSeeOther {
-		facts += "a form may redirect after its work, which a retry would repeat. " +
+		return facts + "a form may redirect after its work, which a retry would repeat. " +
 			"If the service did the work, set " + s.SuccessSettings(result) +
-			" (name that status in no other list, and retry no dead letter whose work is done). Otherwise "
+			" (name that status in no other list, and retry no dead letter whose work is done). " +
+			"Otherwise add Accept: application/json to FORWARD_HEADERS, so that the service answers with its error"
 	}
-	return facts + "FORWARD_HEADERS may need Accept: application/json (after a failed validation), credentials, " +
-		"or X-Forwarded-Proto: https. Use the final URL only if it is the handler itself, " +
-		"because another page may answer 200 without doing the work"
+	return facts + "use the final URL only if it is the handler itself, because another page may answer 200 without doing the work"
 }
 
 // forDoubtedRedirect is the short form of forRedirect for a 302 or 303, as sentences without the last period.
@@ -50,18 +49,11 @@ func (s Setup) forKnownRedirect(result forward.Result) string {
 	case wanted.Path == target.Path && wanted.Scheme == "https" && target.Scheme != "https":
 		return "set FORWARD_URL to the service's https address, or add X-Forwarded-Proto: https to FORWARD_HEADERS"
 	case loginPath.MatchString(wanted.Path):
-		return "put credentials into FORWARD_HEADERS" + s.forEndedLogin() + ". " +
+		return "put credentials into FORWARD_HEADERS. " +
 			"Never make a login page the FORWARD_URL: it answers 200 without doing the work"
 	default:
 		return ""
 	}
-}
-
-func (s Setup) forEndedLogin() string {
-	if s.HasHealthPath {
-		return ""
-	}
-	return ", and set FORWARD_HEALTH_PATH to a page that needs them, so that the queue waits when a login ends"
 }
 
 func parseOrEmpty(address string) *url.URL {

@@ -1,18 +1,10 @@
 package hint
 
-import "rabbitonce/proxy/output"
-
 // The sentences in this file belong to several rows of the table, or to other packages too.
 
 // Conflict explains a 409 that defers a message.
-const Conflict = "409 has three meanings. If the work is still in progress, change nothing: the message is retried. " +
-	"If it goes on, an idempotency library may have kept the key of failed work: see " +
-	output.ManualAddress + "docs/4-options/idempotency-libraries.md. " +
-	"If the service refuses the message, as for an address that another contact has, set FORWARD_STATUS_REJECT=400,409,422: " +
-	"it then becomes a dead letter at once. " + conflictAsSuccess
-
-const rejectedConflict = "the service rejects these messages with 409: its response shows the conflict. " +
-	"If 409 means that the work is still in progress, let the service add Retry-After. " + conflictAsSuccess
+const Conflict = "if 409 means that the work is still in progress, change nothing: the message is retried. " +
+	"If the service refuses the message, set FORWARD_STATUS_REJECT=400,409,422, which makes it a dead letter at once"
 
 const conflictAsSuccess = "Only if your service answers 409 solely for finished work, add 409 to your successes and to no other list, " +
 	"as in FORWARD_STATUS_DONE=204,409 or FORWARD_STATUS_DONE=200-299,409: otherwise that loses messages"
@@ -33,11 +25,9 @@ const (
 	csrf        = "CSRF protection refuses the POST: send its cookie and token in FORWARD_HEADERS or FORWARD_BODY, or exempt the route"
 	credentials = "the service requires credentials: put them into FORWARD_URL or FORWARD_HEADERS, or set FORWARD_LOGIN_URL"
 	overloaded  = "the service is overloaded or not ready: lower FORWARD_CONCURRENCY or set FORWARD_RATE"
-	unlisted    = "FORWARD_STATUS_DONE does not list this status. "
 	broken      = "the connection ends without a complete response: check the service's log"
 	gateway     = "a proxy in front of the service gets no response from it: check the service and the proxy's timeout"
-	rejects     = "the service rejects the messages: " +
-		"check its log, FORWARD_URL, and whether FORWARD_BODY should unwrap an envelope or be a template"
+	rejects     = "the service rejects the messages: its response shows why. If it needs another body, set FORWARD_BODY"
 
 	lookInService = "look in the service whether the work was done. "
 	readLog       = "read in the service's log why it fails"

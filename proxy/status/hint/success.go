@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 
 	"rabbitonce/forward"
@@ -12,18 +13,39 @@ import (
 
 // The hints in this file are for answers that may be the service's success, but do not count as one.
 
-// RefusalPage names the setting for a form that shows itself again when its input is invalid.
-const RefusalPage = "If a form refuses invalid input with 200, set FORWARD_STATUS_REJECT=200,400,422, and name these in no other list"
+// ForUnconfirmed returns the remedy for an answer that has the status of a success or another 2xx, but confirms nothing, as
+// sentences without the last period.
+func (s Setup) ForUnconfirmed(result forward.Result) string {
+	mayBeSetting := slices.Contains([]forward.Why{
+		forward.WhyUnlisted2xx, forward.WhyNoDoneText, forward.WhyWebPage, forward.WhyErrorBody, forward.WhyTroubleText,
+	}, result.Why)
 
-// Unlisted returns the remedy for a 2xx that FORWARD_STATUS_DONE does not list, as sentences without the last period.
-func Unlisted(status int) string {
-	settings := Setup{}.SuccessSettings(forward.Result{Status: status})
-	remedy := fmt.Sprintf("If %d is your service's success, set %s (keep any other status of success in the list). ", status, settings)
-
-	if status == http.StatusOK {
-		remedy += RefusalPage + ". "
+	switch {
+	case mayBeSetting && s.HasWorked:
+		return "Earlier messages have succeeded with these settings. Read in the response or in the service's log why these have not"
+	case result.Why == forward.WhyUnlisted2xx:
+		return s.forUnlisted(result)
+	case result.Why == forward.WhyNoDoneText:
+		return "Read in the response why the service has not confirmed the work. " +
+			"If the service did the work, set FORWARD_DONE_TEXT to a text that every success has, " + doneTextPlace
+	default:
+		return s.ForFalseSuccess(result.Why)
 	}
-	return remedy + "In a handler of your own, answer a status of FORWARD_STATUS_DONE after the commit, and send no output before it"
+}
+
+// forUnlisted returns the remedy for a 2xx that FORWARD_STATUS_DONE does not list.
+func (s Setup) forUnlisted(result forward.Result) string {
+	remedy := fmt.Sprintf("If %d is your service's success, set %s (keep any other status of success in the list)",
+		result.Status, s.SuccessSettings(result))
+
+	switch {
+	case result.Status != http.StatusOK:
+		return remedy
+	case s.StatusDone.String() == "204":
+		return "In a handler of your own, answer 204 after the commit, and send no output before it. " + remedy
+	default:
+		return remedy + ". If a form refuses invalid input with 200, set FORWARD_STATUS_REJECT=200,400,422, and name these in no other list"
+	}
 }
 
 // doneTextPlace follows each advice to choose a text of the body. An earlier text confirms work that may never be saved,
@@ -32,12 +54,6 @@ const doneTextPlace = "printed after the work is saved and within the first 64 K
 
 // AnyDoneText proposes a FORWARD_DONE_TEXT from the body. It completes "set ...".
 const AnyDoneText = "FORWARD_DONE_TEXT to a text that only a success has, " + doneTextPlace
-
-// NoDoneText is the remedy for answers that lack FORWARD_DONE_TEXT, as sentences without the last period.
-const NoDoneText = "If the service did the work, set FORWARD_DONE_TEXT to a text that every success has, " + doneTextPlace + ". " +
-	"If the handler prints more before it saves, make it print less. " +
-	"If a fixed token or cookie has expired, renew it in FORWARD_HEADERS, and set FORWARD_HEALTH_PATH to a page that needs it. " +
-	"Otherwise the answer shows why the service refused the message"
 
 // SuccessSettings names the settings that would make this answer a success. It completes "set ...".
 func (s Setup) SuccessSettings(result forward.Result) string {

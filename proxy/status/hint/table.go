@@ -51,15 +51,15 @@ func (s Setup) table(result forward.Result) []row {
 	isUnlisted := is(forward.WhyUnlisted2xx)
 	hasByteOrderMark := bytes.HasPrefix(result.Excerpt, []byte("\ufeff"))
 	failedItself := result.Status >= 500 && !status(502, 504) || is(forward.WhyServerError)
-	falseSuccess := s.ForFalseSuccess(result.Why)
+	unconfirmed := s.ForUnconfirmed(result)
 	connectionBroke := status(0) && is(forward.WhyBroken, forward.WhyIncomplete)
 	mayBeTraefik := string(result.Excerpt) == "404 page not found\n"
 	isDenied := status(401, 403)
 	isRejected := status(400, 422) || result.Outcome == forward.Reject
 
 	return []row{
-		{falseSuccess != "" && isDry, lookInService + falseSuccess}, // check has named the problem
-		{falseSuccess != "", output.ErrText(result.Err) + ". " + falseSuccess},
+		{result.Why.IsFalseSuccess() && isDry, lookInService + unconfirmed}, // check has named the problem
+		{result.Why.IsFalseSuccess(), output.ErrText(result.Err) + ". " + unconfirmed},
 		{forward.FastCGIHint(result.Err) != "", forward.FastCGIHint(result.Err)},
 		{is(forward.WhyUnfinishedAnswer), s.forUnfinishedAnswer()},
 		{is(forward.WhyUnfinishedUpload), slowReader},
@@ -70,19 +70,18 @@ func (s Setup) table(result forward.Result) []row {
 
 		// Errors that can follow saved work.
 		{isDry && failedItself && result.Outcome == forward.Unknown, readLog},
-		{is(forward.WhyLate), lateError + ". " + s.forDatabaseOutage()},
-		{is(forward.WhyStock500), stock500},
+		{is(forward.WhyLate), "the error came late, so a time limit may have answered while the handler worked on: " +
+			"find out why the service is slow"},
+		{is(forward.WhyStock500), "the web server answered in the handler's place, as if a worker has died: look at its error log"},
 		{is(forward.WhyNotAcceptable), output.ErrText(result.Err) + ". " + notAcceptable},
-		{is(forward.WhyServerError), output.ErrText(result.Err) + ". " + s.forServerError(result.Status)},
+		{is(forward.WhyServerError), output.ErrText(result.Err) + ". " + s.forServerError()},
 
 		// Successes that do not count.
 		{is(forward.WhyNotListed), batchcodec.NotListedRemedy},
 		{isUnlisted && isDry && hasByteOrderMark, ByteOrderMark},
-		{isUnlisted && isDry, lookInService + Unlisted(result.Status)},
-		{isUnlisted && s.HasHealthPath, unlisted + Unlisted(result.Status)},
-		{isUnlisted, unlisted + Unlisted(result.Status) +
-			". If a login or maintenance page answers, set FORWARD_HEALTH_PATH and FORWARD_HEALTH_STATUS"},
-		{is(forward.WhyNoDoneText), "the answer lacks FORWARD_DONE_TEXT. " + NoDoneText},
+		{isUnlisted && isDry, lookInService + unconfirmed},
+		{isUnlisted, "FORWARD_STATUS_DONE does not list this status. " + unconfirmed},
+		{is(forward.WhyNoDoneText), "the answer lacks FORWARD_DONE_TEXT. " + unconfirmed},
 		{is(forward.WhyFailText), "the service's responses contain FORWARD_FAIL_TEXT: look at its log"},
 
 		// No answer of the service.
@@ -96,18 +95,18 @@ func (s Setup) table(result forward.Result) []row {
 		// Access.
 		{isDenied && result.RetryAfter > 0, overloaded},
 		{isDenied && namesCSRF.Match(result.Excerpt), csrf},
-		{isDenied && s.HasWorked, "the service accepted earlier messages: look at its log. " +
-			"The handler may fail, and its error page need a login. Or the credentials in FORWARD_HEADERS have expired: " +
-			"FORWARD_LOGIN_URL can renew them"},
-		{status(401, 407), credentials},
+		{isDenied && s.HasWorked, "the service accepted earlier messages: its response shows whether the login has expired, " +
+			"or only these messages are refused"},
 		{status(403), credentials + ". Or, as in Django and Spring, " + csrf + ". " +
 			"If the service refuses the host name, as Rails does outside config.hosts, set Host in FORWARD_HEADERS"},
+		{status(401, 407), credentials},
 		{status(statusPageExpired), csrf},
 
 		// Other statuses that name their cause.
 		{status(301, 302, 303, 307, 308), s.forRedirect(result)},
 		{status(405), wrongPath + ". If it wants PUT, PATCH or DELETE, set FORWARD_METHOD"},
-		{status(409) && result.Outcome == forward.Reject, rejectedConflict},
+		{isDry && status(409), "its response shows the conflict. " + conflictAsSuccess},
+		{status(409) && result.Outcome == forward.Reject, "the service rejects these messages with 409: its response shows the conflict"},
 		{status(409), Conflict},
 		{status(413, 431), "the request is too large for the service or a proxy in front of it: raise its limit"},
 		{status(415), "the service does not accept this content type: " +
@@ -124,25 +123,21 @@ func (s Setup) table(result forward.Result) []row {
 		{isDry, forDryOutcome(result)},
 
 		// Guesses for a queue's requests.
-		{status(0), "the service sends no complete response: " +
-			"check its log, and set FORWARD_TIMEOUT to at least 1.5 times the service's own time limit"},
+		{status(0), "the service sends no complete response: look at its log"},
 		{status(404) && mayBeTraefik && !s.HasHealthPath, wrongPath +
 			". Behind Traefik, a stopped service gets 404 too: set FORWARD_HEALTH_PATH"},
-		{status(404) && s.HasWorked, "the service accepted earlier messages: its response shows what it cannot find. " +
-			"If the route has moved, check FORWARD_URL"},
-		{status(404), wrongPath},
-		{status(410), "the service says that something no longer exists: its response shows what. " +
-			"If it means the route, check FORWARD_URL"},
+		{status(404, 410) && s.HasWorked, "the service accepted earlier messages: its response shows what it cannot find"},
+		{status(404, 410), wrongPath},
 		{status(425, 429, 503), overloaded},
 		{status(statusClientClosed, 502, 504), s.forGatewayError()},
 		{isRejected && s.HasWorked && namesCSRF.Match(result.Excerpt), "the session or its CSRF token has ended: " +
-			"renew both in FORWARD_HEADERS. To hold the queue next time, set FORWARD_HEALTH_PATH to a page that needs the login"},
+			"renew both in FORWARD_HEADERS"},
 		{isRejected && s.HasWorked, "the service rejects these messages, although it accepted earlier ones: " +
 			"its response shows whether the messages or a change of the service are the cause"},
 		{status(400), rejects + ". " + forward.HostHint},
 		{status(422) && mayBeRailsCSRF.Match(result.Excerpt), rejects + ". Or, as in Rails, " + csrf},
 		{isRejected, rejects},
-		{true, "the service fails: look at its log. " + s.forDatabaseOutage()},
+		{true, "the service fails. " + s.forServerError()},
 	}
 }
 

@@ -37,13 +37,13 @@ func conditionCases() map[string]conditionCase {
 	lost := func(d time.Duration) func(snapshot) {
 		return func(s snapshot) { s.StoreLoss = &status.StoreLoss{At: *ago(d), Cause: "emptied"} }
 	}
-	dead := func(queue string, reasons map[string]uint64) func(snapshot) {
+	dead := func(queue string) func(snapshot) {
 		return func(s snapshot) {
-			s.Recent.Sums[status.TallyDeadLetters], s.DeadLetterQueue, s.Reasons = 1, queue, reasons
+			s.Recent.Sums[status.TallyDeadLetters], s.DeadLetterQueue = 1, queue
 		}
 	}
 	waiting := func(n int) func(snapshot) {
-		return func(s snapshot) { dead("orders.dead", nil)(s); s.DeadLettersWaiting = &n }
+		return func(s snapshot) { dead("orders.dead")(s); s.DeadLettersWaiting = &n }
 	}
 	withoutID := func(d time.Duration, chosen bool) func(snapshot) {
 		return func(s snapshot) { s.WithoutID = &status.WithoutID{Deliveries: 20, Last: *ago(d), Chosen: chosen} }
@@ -79,12 +79,12 @@ func conditionCases() map[string]conditionCase {
 		"lost consumer, ordered": {
 			func(s snapshot) { s.HeldBy, s.Consumer = map[string]string{"lost-consumer": "until noon"}, givenUp },
 			"lost-consumer", stopped,
-			[]string{"lost consumer", "until noon", "consumer-disconnected-timeout"},
+			[]string{"lost consumer", "until noon", "bring it back"},
 		},
 		"lost consumer": {
 			func(s snapshot) { s.LostConsumer = "until noon" },
 			"kept-by-lost-consumer", consumed,
-			[]string{"lost consumer", "until noon", "consumer-disconnected-timeout"},
+			[]string{"lost consumer", "until noon", "bring it back"},
 		},
 		"wrong binding": {
 			func(s snapshot) { s.WrongBindings = []string{"shop/orders*"} },
@@ -106,7 +106,7 @@ func conditionCases() map[string]conditionCase {
 		"refused renewal": {
 			func(s snapshot) { s.RefusedLogin = "status 401 (invalid_client)" },
 			"login-refused", consumed,
-			[]string{"login has failed", "invalid_client", "FORWARD_LOGIN_PASSWORD_FILE"},
+			[]string{"login has failed", "invalid_client", "retry-now"},
 		},
 		"failing replies": {
 			func(s snapshot) { s.FailedReplies = "5 as refused" },
@@ -128,10 +128,9 @@ func conditionCases() map[string]conditionCase {
 		"shutting down":           {func(s snapshot) { s.State, s.Store, s.InFlight = status.StateDraining, refused, 2 }, "", "Shutting down: 2 requests", nil},
 		"policy":                  {func(s snapshot) { s.Refused, s.Consumer = "the policy slow", notYet }, "policy", stopped, []string{"policy", "the policy slow"}},
 
-		"store down":       {func(s snapshot) { s.Store = refused }, "store", stopped, []string{"does not answer", "REDIS_URL", "dial tcp: refused"}},
 		"store not asked":  {func(s snapshot) { s.Store = notYet }, "store", stopped, []string{"not answered yet"}},
 		"store not needed": {func(s snapshot) { s.Store, s.GoesOnWithoutStore = refused, true }, "without-store", consumed, []string{"Redis", "twice", "DEDUP_ON_STORE_DOWN"}},
-		"lost records":     {lost(time.Minute), "store-loss", consumed, []string{"lost records", "without persistence", "not flagged"}},
+		"lost records":     {lost(time.Minute), "store-loss", consumed, []string{"lost records", "without persistence", "done twice"}},
 		"lost an hour ago": {lost(61 * time.Minute), "", consumed, nil},
 		"unrecorded":       {func(s snapshot) { s.Recent.Sums[status.TallyUnrecorded] = 2 }, "unrecorded", consumed, []string{"not be recorded", "second time"}},
 		"foreign keys":     {func(s snapshot) { s.Unclaimable = 1 }, "unclaimable", consumed, []string{"cannot be claimed", "rabbitonce inspect"}},
@@ -151,7 +150,6 @@ func conditionCases() map[string]conditionCase {
 		"service not asked":     {func(s snapshot) { s.Service = notYet }, "service", stopped, []string{"not answered yet"}},
 		"service just back":     {func(s snapshot) { s.Consumer = givenUp }, "broker", stopped, []string{"resuming"}},
 		"brake":                 {func(s snapshot) { s.Brake = &brake }, "brake", slowed, []string{"answers 404", "Check FORWARD_URL.", "00:01:00 UTC", "rabbitonce resume orders <span>--release-brake"}},
-		"none succeeds":         {func(s snapshot) { s.Retrying = 1 }, "waiting", consumed, []string{"No message succeeded", "503", "rabbitonce inspect orders"}},
 		"some succeed":          {func(s snapshot) { s.Retrying, s.Recent.Rates[status.TallyDone] = 16, 1 }, "", consumed, nil},
 		"long, and none waits":  {func(s snapshot) { s.Oldest, s.InFlight = ago(time.Minute), 1 }, "", consumed, nil},
 		"just begun":            {func(s snapshot) { s.Oldest, s.InFlight, s.Waiting = ago(time.Second), 1, 9 }, "", consumed, nil},
@@ -191,9 +189,38 @@ func conditionCases() map[string]conditionCase {
 			[]string{"in a shared queue", "They may all belong to one"},
 		},
 
-		"a stranger":   {func(s snapshot) { s.Service = downWith("200 (text/html)", status.WhyStranger) }, "service", stopped, []string{"Waiting: something other", "text/html"}},
-		"presumed":     {func(s snapshot) { s.Service = downWith("503", status.WhyPresumed) }, "service", stopped, []string{"may be down", "FORWARD_HEALTH_PATH"}},
-		"unlisted 2xx": {func(s snapshot) { s.Unlisted = &status.Unlisted{Status: 200, Done: "204"} }, "unlisted-2xx", consumed, []string{"200, but only 204", "no output before"}},
+		"store down": {
+			func(s snapshot) { s.Store = refused },
+			"store", stopped,
+			[]string{"does not answer", "Do not restart", "dial tcp: refused"},
+		},
+		"none succeeds": {
+			func(s snapshot) { s.Retrying = 1 },
+			"waiting", consumed,
+			[]string{"No message succeeded", "rabbitonce inspect orders"},
+		},
+		"a stranger": {
+			func(s snapshot) { s.Service = downWith("200 (text/html)", status.WhyStranger) },
+			"service", stopped,
+			[]string{"Waiting: something other", "text/html"},
+		},
+		"presumed": {
+			func(s snapshot) { s.Service = downWith("503", status.WhyPresumed) },
+			"service", stopped,
+			[]string{"may be down", "FORWARD_HEALTH_PATH"},
+		},
+		"unlisted 2xx": {
+			func(s snapshot) { s.Unlisted = &status.Unlisted{Status: 200, Done: "204", Remedy: "Answer 204"} },
+			"unlisted-2xx", consumed,
+			[]string{"200, but only 204", "Answer 204."},
+		},
+		"no confirming text": {
+			func(s snapshot) {
+				s.Unlisted = &status.Unlisted{Status: 200, LacksText: true, Remedy: "Read the response"}
+			},
+			"unlisted-2xx", consumed,
+			[]string{"200 without FORWARD_DONE_TEXT", "Read the response."},
+		},
 
 		"broker not asked":  {func(s snapshot) { s.Consumer = notYet }, "broker", stopped, []string{"not answered yet"}},
 		"broker down":       {func(s snapshot) { s.Consumer = unreachable }, "broker", stopped, []string{"cannot be reached", "RABBITMQ_URL", "dial tcp: refused"}},
@@ -214,7 +241,7 @@ func conditionCases() map[string]conditionCase {
 		"hanging": {
 			longAfterUnknown(0),
 			"hanging", consumed,
-			[]string{"does not answer", "FORWARD_TIMEOUT", "rabbitonce inspect orders", "4 of 4", "1 min"},
+			[]string{"does not answer", "have timed out", "a lock", "4 of 4", "1 min"},
 		},
 		"a broken search that no message needs": {
 			func(s snapshot) { s.Search = new(downWith("status 500", status.WhySearchBroken)) },
@@ -292,7 +319,7 @@ func conditionCases() map[string]conditionCase {
 		"retries are missing": {
 			showing(symptom.Report{LatenessSeconds: 540, MissingRetries: 5}),
 			"missing-retries", consumed,
-			[]string{"Retries have not come back", "at least 5 messages", "Delete no wait queue", "ends this notice"},
+			[]string{"Retries have not come back", "at least 5 messages", "Delete no wait queue"},
 		},
 		"one is late": {
 			showing(symptom.Report{LatenessSeconds: 420, LateMessages: 1}),
@@ -301,7 +328,7 @@ func conditionCases() map[string]conditionCase {
 		},
 		"many are late":    {showing(symptom.Report{LatenessSeconds: 420, LateMessages: 10}), "late", consumed, []string{"", "at least 10"}},
 		"not late yet":     {showing(symptom.Report{LatenessSeconds: 120}), "", consumed, []string{"", "<b>2 min</b> late"}},
-		"slow failures":    {slowFailures(12), "slow-failures", consumed, []string{"Slow failures", "FORWARD_CONCURRENCY", "90%"}},
+		"slow failures":    {slowFailures(12), "slow-failures", consumed, []string{"Slow failures", "too few workers", "90%"}},
 		"slow, none waits": {slowFailures(0), "", consumed, nil},
 
 		"held from start": {func(s snapshot) { s.DeadLettersBeingRead = true }, "", consumed, []string{"", "are not counted", `"top"><span class="mark info`}},
@@ -313,7 +340,7 @@ func conditionCases() map[string]conditionCase {
 		"brake for retries": {
 			func(s snapshot) { s.Brake = &status.Brake{Holds: "retries", Failure: brake.Failure, Hint: brake.Hint} },
 			"brake", consumed,
-			[]string{"answers 404, so retries are held", "only bad messages", "New messages are sent at once"},
+			[]string{"answers 404, so retries are held", "only these messages are bad", "New messages are sent at once"},
 		},
 		"brake lets go before a TTL ends": {
 			func(s snapshot) {
@@ -327,7 +354,7 @@ func conditionCases() map[string]conditionCase {
 				s.Brake = &status.Brake{Holds: "all", LetGo: "invalid", Failure: brake.Failure, Hint: brake.Hint}
 			},
 			"brake", consumed,
-			[]string{"answers 404", "sent at full speed", "--all-replicas", "shows what you can retry"},
+			[]string{"answers 404", "sent at full speed", "rabbitonce dead-letters orders"},
 		},
 		"brake lets go near a length limit": {
 			func(s snapshot) {
@@ -355,7 +382,7 @@ func conditionCases() map[string]conditionCase {
 				s.Unlisted = &status.Unlisted{Status: 200, Problem: "the answer is a web page", Remedy: "Set FORWARD_DONE_TEXT"}
 			},
 			"unlisted-2xx", consumed,
-			[]string{"does not count: the answer is a web page", "Set FORWARD_DONE_TEXT"},
+			[]string{"answered 200, but the answer is a web page", "Set FORWARD_DONE_TEXT"},
 		},
 
 		"shared ID": {
@@ -396,14 +423,13 @@ func conditionCases() map[string]conditionCase {
 		"a run of duplicates": {
 			func(s snapshot) { s.DuplicateRun = &status.DuplicateRun{Length: 500, Last: *ago(time.Minute)} },
 			"duplicates", consumed,
-			[]string{"The queue is consumed", "skipped as duplicates", "<b>Details", "rabbitonce forget orders", "500 in a row"},
+			[]string{"The queue is consumed", "skipped as duplicates", "<b>Details", "replays.md", "500 in a row"},
 		},
 
-		"dead letters": {dead("orders.dead", nil), "dead-letters", consumed, []string{"dead-lettered", "rabbitonce dead-letters orders", "unknown-outcome"}},
+		"dead letters": {dead("orders.dead"), "dead-letters", consumed, []string{"dead-lettered", "rabbitonce dead-letters orders"}},
 		"letters wait": {waiting(23), "dead-letters", consumed, []string{"Dead letters are waiting", "23 in orders.dead", "rabbitonce console", "<b>23</b> dead"}},
 		"letters gone": {waiting(0), "", consumed, nil},
-		"by reject":    {dead("", nil), "dead-letters", consumed, []string{"dead-lettered", "dropped", "redrive orders <span>--from"}},
-		"conflicts":    {dead("orders.dead", map[string]uint64{"conflict": 1}), "dead-letters", consumed, []string{"dead-lettered", "new ID", "different body"}},
+		"by reject":    {dead(""), "dead-letters", consumed, []string{"dead-lettered", "dropped", "rabbitonce inspect orders ID"}},
 	}
 }
 

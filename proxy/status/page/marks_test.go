@@ -5,9 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"rabbitonce/proxy/broker/policy"
 	"rabbitonce/proxy/output/remedy"
 	"rabbitonce/proxy/status"
-	"rabbitonce/proxy/status/sharedid"
+	"rabbitonce/proxy/status/drops"
 	"rabbitonce/proxy/test/kit/must"
 )
 
@@ -24,9 +25,10 @@ func checkCommandsAreMarked(t *testing.T, advice remedy.Text) {
 
 func TestACommandIncludesTheValueOfItsOption(t *testing.T) {
 	s := allWell()
-	s.SharedIDs = &sharedid.Report{OtherBody: 1, Last: time.Now()}
+	retention := policy.Retention{TTL: new(time.Minute), Kept: policy.Yes, KeptIn: []string{"expired"}}
+	s.Drops.Latest = &drops.Finding{Expired: true, Until: time.Now(), Retention: retention}
 
-	must.Contain(t, htmlOf(t, viewOf(s)), "<code>rabbitonce redrive orders <span>--reason</span> conflict</code>")
+	must.Contain(t, htmlOf(t, viewOf(s)), "<code>rabbitonce redrive orders <span>--from</span> expired <span>--reason</span> broker-expired ")
 }
 
 func TestQuotedTextIsNoCommand(t *testing.T) {

@@ -25,7 +25,7 @@ func TestPageShowsFigures(t *testing.T) {
 	}
 	text := htmlOf(t, v)
 	must.Contain(t, text, "1,234,567", "12.3/s", "peak 20.0/s", "M0 0H30V24H0z", "unknown-outcome",
-		"look in the service for the message", quiet.Name, "<b>12</b> waiting", "All queues together")
+		"may have done the work", quiet.Name, "<b>12</b> waiting", "All queues together")
 	must.Omit(t, text, "missing-id")
 }
 

@@ -10,6 +10,7 @@ import (
 )
 
 // deadLetterTable shows how many messages were dead-lettered for each reason. It is nil if there were none.
+// It gives no advice, because these may be settled, and the right step depends on each dead letter.
 func deadLetterTable(byReason map[string]uint64) g.Node {
 	var rows g.Group
 	for _, reason := range dedup.Reasons() {
@@ -20,7 +21,7 @@ func deadLetterTable(byReason map[string]uint64) g.Node {
 
 		rows = append(rows, h.Tr(
 			h.Th(h.Scope("row"), h.Code(g.Text(reason.String()))),
-			h.Td(g.Text(failure.ExplainReason(reason.String()))),
+			h.Td(g.Text(failure.WithoutAdvice(failure.ExplainReason(reason.String())))),
 			h.Td(h.Class("figure"), g.Text(output.Number(total))),
 		))
 	}

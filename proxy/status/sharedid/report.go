@@ -1,11 +1,9 @@
 package sharedid
 
 import (
-	"slices"
 	"time"
 
 	"rabbitonce/dedup"
-	"rabbitonce/dedup/id"
 	"rabbitonce/proxy/config"
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/output/remedy"
@@ -64,38 +62,19 @@ func (r *Report) Effect() string {
 	}
 }
 
-// Remedy says how to end the conflicts and finish their work. QUEUE stands for the queue's name.
-//
-// The repeats of an event come first, because every later step would do their work again.
+// Remedy names the first step, and the setting that ends the conflicts. The repeats of an event come first, because
+// every later step would do their work again.
 func (r *Report) Remedy() remedy.Text {
 	var text remedy.Text
 	if r.Handling != Sent {
-		text = "First discard the dead letters that only repeat an event, such as a resend or a duplicate under a second routing key: " +
-			"a new ID would repeat their work. "
+		text = "First discard the dead letters that only repeat an event, such as a resend, a duplicate under a second routing key, " +
+			"or the original of a corrected message: a new ID would repeat their work. "
 	}
 
-	setting := "DEDUP_ID_FROM to what names one event"
-	if r.Cure != "" {
-		setting = "DEDUP_ID_FROM=" + r.Cure
+	const page = output.ManualAddress + "docs/2-adopt/conflicts.md"
+	if r.Cure == "" {
+		return text + "If different events share an ID, give them IDs of their own, as " + page + "#conflicts describes."
 	}
-	text += "Only if different events share an ID, set " + remedy.Prose(setting) + " and restart all replicas. "
-	if slices.Contains(id.ParseSources(r.Cure).Places(), id.PlaceRoutingKey) {
-		text += "A duplicate that has another routing key is then processed again. " +
-			"A message with an empty key or from the default exchange, as after a shovel, then has no ID: " +
-			"add no fallback for it, which would skip events. "
-	}
-
-	switch r.Handling {
-	case Copied:
-		text += "If your service stores keys, then run `rabbitonce redrive QUEUE --reason conflict-sent` to do the skipped work. " +
-			"If it stores none, discard the copies: a retry would repeat the work. " +
-			"The work of a copy with the reason conflict-unknown may have been done: check it in the service first."
-	case Sent:
-		text += "If your service stores keys, then publish the skipped events again."
-	case Rejected:
-		text += "Then retry their dead letters."
-	default:
-		text += "Then run `rabbitonce redrive QUEUE --reason conflict` to do their work."
-	}
-	return text + " Read " + output.ManualAddress + "docs/2-adopt/conflicts.md#conflicts first."
+	return text + "If different events share an ID, change to DEDUP_ID_FROM=" + remedy.Prose(r.Cure) +
+		" by the steps in " + page + "#changing-the-id."
 }

@@ -1,11 +1,10 @@
-// Package unknown says why the outcome of a request is unknown. Package hint says what prevents each cause.
+// Package unknown says why the outcome of a request is unknown. Package hint has the advice for each cause.
 package unknown
 
 import (
 	"errors"
 	"io"
 	"net"
-	"net/http"
 	"time"
 
 	"rabbitonce/forward"
@@ -23,10 +22,12 @@ const (
 	Connection                      // it broke, or a proxy answered in the service's place
 	SlowConnection                  // the same, after so long that the request may have waited for a worker
 	Answer                          // the service's answer confirmed nothing
-	Status500                       // the same for a 500 that no setting lists
-	Crash                           // the claim expired without a result
+	Unrecorded                      // the claim expired without a result
 	SilentJob
 )
+
+// NoAnswerRecorded is all that is known of the cause Unrecorded. The replica may have crashed, stopped or lost the store.
+const NoAnswerRecorded = "no answer was recorded before its claim expired"
 
 // shortestProxyTimeout tells a request that may have waited in line from one that broke off at once.
 const shortestProxyTimeout = 10 * time.Second
@@ -36,9 +37,6 @@ var ErrLeaseLost = errors.New("the lease of the claim was lost")
 
 // IsOwnLimit reports whether rabbitonce itself has ended the request.
 func (c Cause) IsOwnLimit() bool { return c == Timeout || c == LostLease }
-
-// IsConnection reports whether the connection broke, or a proxy answered in the service's place.
-func (c Cause) IsConnection() bool { return c == Connection || c == SlowConnection }
 
 // CauseOf returns why the outcome of a request is unknown, or zero if it is known.
 func CauseOf(result forward.Result) Cause {
@@ -55,8 +53,6 @@ func CauseOf(result forward.Result) Cause {
 		return LostLease
 	case errors.Is(result.Err, forward.ErrTimeout):
 		return Timeout
-	case result.Why == forward.WhyServerError && result.Status == http.StatusInternalServerError:
-		return Status500
 	case !connectionBroke && !proxyAnswered:
 		return Answer
 	case result.Elapsed >= shortestProxyTimeout:

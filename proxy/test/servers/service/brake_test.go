@@ -73,7 +73,7 @@ func TestTheBrakeIsReleasedAsThePageSays(t *testing.T) {
 	})
 
 	text := html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(markup, ""))
-	command := regexp.MustCompile(`dead-lettered, (rabbitonce .*?) lets them pass`).FindStringSubmatch(text)
+	command := regexp.MustCompile(`are bad, (rabbitonce .*?) lets them become`).FindStringSubmatch(text)
 	if command == nil {
 		t.Fatalf("the page has no command for bad messages:\n%s", text)
 	}

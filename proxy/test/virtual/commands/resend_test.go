@@ -37,15 +37,13 @@ func (p *publisher) publish(ids ...string) {
 func (p *publisher) resendAsAdvised(t *testing.T, r *world.Replica) {
 	t.Helper()
 	advice := r.Command("inspect", world.Queue).Stdout
-	match := regexp.MustCompile(`resend all messages since (\S+),`).FindStringSubmatch(advice)
+	match := regexp.MustCompile(`Check all messages since (\S+)\.`).FindStringSubmatch(advice)
 	if match == nil {
 		t.Fatalf("no time is named in:\n%s", advice)
 	}
 
 	// The store skips a resend only if it has a record of the original.
-	for _, exception := range []string{"first start", "a loss", "DEDUP_RETENTION", "observe mode", "without an ID", "another consumer"} {
-		must.Contain(t, advice, exception)
-	}
+	must.Contain(t, advice, "resend what the service lacks")
 
 	since, err := time.Parse(time.RFC3339, match[1])
 	must.Succeed(t, err)
@@ -130,7 +128,7 @@ func TestNoTimeIsNamedForABacklogOfUnknownAge(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		advice := r.Command("inspect", world.Queue).Stdout
-		must.Contain(t, advice, "resend every message that the service lacks")
+		must.Contain(t, advice, "resend what the service lacks", "much older than the stop")
 		must.Omit(t, advice, "all messages since")
 	})
 }

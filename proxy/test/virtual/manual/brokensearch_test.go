@@ -12,6 +12,7 @@ import (
 
 	"rabbitonce/proxy/config/envfile"
 	"rabbitonce/proxy/test/kit/doctest"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -32,14 +33,6 @@ func publishOrders(t *testing.T, w *world.World, ids ...string) {
 		w.PublishTo(world.Queue, amqp.Publishing{MessageId: id, Body: []byte(order)})
 		time.Sleep(10 * time.Second)
 	}
-}
-
-func remediesOf(r *world.Replica) (text string) {
-	_, queues := r.PageSnapshots()
-	for _, notice := range queues[0].Notices() {
-		text += notice.Remedy.String() + "\n"
-	}
-	return text
 }
 
 func TestTheRemedyForABrokenSearchWorksWithTheTestedSettings(t *testing.T) {
@@ -72,7 +65,7 @@ func TestTheRemedyForABrokenSearchWorksWithTheTestedSettings(t *testing.T) {
 			first := w.Start("first")
 			publishOrders(t, w, "good", "cut", "invalid")
 			time.Sleep(2 * time.Minute)
-			w.WantText("the page", remediesOf(first), "set "+remedy+" and restart")
+			w.WantText("the page", story.ShownNotice(first, "search").Page, "RabbitonceSearchUntrusted.md")
 
 			first.Stop()
 			w.Start("second", remedy)

@@ -10,6 +10,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/test/kit/doctest"
 	"rabbitonce/proxy/test/kit/must"
+	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -41,7 +42,7 @@ func startWithBrokenSearch(t *testing.T, w *world.World) *world.Replica {
 	r := w.Start("first")
 	w.Publish("good", "saved", "missing")
 	time.Sleep(10 * time.Minute)
-	must.Contain(t, remediesOf(r), "FORWARD_ON_UNKNOWN=deadletter")
+	must.Contain(t, story.ShownNotice(r, "search").Page, "RabbitonceSearchUntrusted.md")
 
 	time.Sleep(time.Hour)
 	w.WantFinished("missing unknown-outcome", "saved unknown-outcome")

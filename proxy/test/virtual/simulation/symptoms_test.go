@@ -35,7 +35,7 @@ func startWithALateMessage(w *world.World) *world.Replica {
 	wantLateness(w, first, "5m58s..6m")
 	first.WantMetric(waitingMetric, 1)
 	w.WantLogged(1, "work is late", "level=WARN")
-	w.WantText("the log", w.Logged("work is late")[0].String(), "rabbitonce inspect orders lists", "rabbitonce retry-now orders ends")
+	w.WantText("the log", w.Logged("work is late")[0].String(), "rabbitonce inspect orders lists", "RabbitonceWorkLate.md")
 	return first
 }
 

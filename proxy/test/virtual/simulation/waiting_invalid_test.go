@@ -71,7 +71,7 @@ func TestWaitingBehindMessagesThatYieldNoRequest(t *testing.T) {
 		d.failWith(badMessages(lacksID))
 		d.meetBad(600, afterSuccess)
 		time.Sleep(5 * time.Second)
-		d.WantText("the remedy", d.notices()["brake"].Remedy.String(), "still lack an ID")
+		d.WantText("the remedy", d.notices()["brake"].Remedy.String(), "have no ID where DEDUP_ID_FROM looks")
 
 		d.publish("bad", 600)
 		d.publish("good", 20)
@@ -135,14 +135,11 @@ func TestBrakeLetsGoAgainAfterADrainAndASuccess(t *testing.T) {
 }
 
 func TestBrakeThatLetsInvalidMessagesPassSaysSo(t *testing.T) {
-	const pause = "rabbitonce pause QUEUE"
-
 	for name, c := range map[string]struct {
-		options     world.Options
-		expiration  string
-		offersPause bool
+		options    world.Options
+		expiration string
 	}{
-		"no limit":       {offersPause: true},
+		"no limit":       {},
 		"a TTL":          {options: withTTL(time.Minute)},
 		"an expiration":  {expiration: "60000"},
 		"a length limit": {options: world.Options{Arguments: amqp.Table{"x-max-length": int64(10_000)}}},
@@ -164,18 +161,17 @@ func TestBrakeThatLetsInvalidMessagesPassSaysSo(t *testing.T) {
 			d.Want("a warning of drops", notices["dropped"].What, "")
 
 			notice := notices["brake"]
-			d.WantText("what", notice.What, "being rejected")
+			d.WantText("what", notice.What, "are rejected")
 			d.WantText("the details", notice.Said, "422")
-			d.WantText("the remedy", notice.Remedy.String(), "rabbitonce dead-letters list QUEUE")
+			d.WantText("the remedy", notice.Remedy.String(), "rabbitonce dead-letters QUEUE")
 			d.Want("severity", notice.Severity, status.SeverityWarning)
 			d.Want("the details name a next attempt", strings.Contains(notice.Said, "next attempt"), false)
-			d.Want("the remedy offers a pause", strings.Contains(notice.Remedy.String(), pause), c.offersPause)
-			d.Want("it warns of unseen policies", strings.Contains(notice.Remedy.String(), "sees those of a policy"), c.offersPause)
+			d.Want("the remedy offers a pause", strings.Contains(notice.Remedy.String(), "pause"), false)
 		})
 	}
 }
 
-func TestBrokenServiceIsRepairedAsTheNoticeSays(t *testing.T) {
+func TestBrokenServiceIsRepairedAsTheManualSays(t *testing.T) {
 	runDay(t, "without a deploy", 2, world.Options{}, func(d *day) {
 		d.deploy()
 		d.warmUp()
@@ -186,7 +182,6 @@ func TestBrokenServiceIsRepairedAsTheNoticeSays(t *testing.T) {
 
 		d.run("pause", world.Queue, "--all-replicas")
 		time.Sleep(5 * time.Second)
-		d.Want("the remedy still offers a pause", strings.Contains(d.notices()["brake"].Remedy.String(), "rabbitonce pause"), false)
 
 		d.publish("good", 100)
 		time.Sleep(time.Minute)

@@ -178,7 +178,7 @@ func TestBrokenReleaseIsHeldForFiveMinutes(t *testing.T) {
 			d.WantQueue(world.DeadLetterQueue, good, 0)
 
 			notice := d.notices()["brake"]
-			d.WantText("the notice", notice.Meanwhile, "the service or a setting is broken")
+			d.WantText("the notice", notice.Meanwhile, "sent at full speed")
 			d.Want("it claims a success", strings.Contains(notice.Meanwhile, "had a success"), false)
 
 			d.Handle(world.Always(world.Reply{Status: http.StatusNoContent}))

@@ -152,7 +152,7 @@ func TestTheStatusShowsThatTheBrokerKeepsMessages(t *testing.T) {
 			time.Sleep(3 * time.Second)
 			w.Want("notices", len(story.NoticesOnThePage(r)), 1)
 			w.WantText("the notice", story.NoticesText(r), keepsLost, timeoutKey)
-			w.WantText("check", r.Command("check").Stdout, keepsLost, `"consumer-disconnected-timeout": 5000`)
+			w.WantText("check", r.Command("check").Stdout, keepsLost, "clusters.md#a-lost-node")
 
 			time.Sleep(80 * time.Second)
 			w.Want("notices afterwards", story.NoticesText(r), "")

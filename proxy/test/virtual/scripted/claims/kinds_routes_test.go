@@ -339,7 +339,7 @@ func TestTheRemedyOfAConflictRepeatsNoDuplicate(t *testing.T) {
 		runFanoutShop(t, hint, nil, func(s *topicShop) {
 			s.consumeAfterEach(steps...)
 
-			s.WantText("the log", fmt.Sprint(s.Logged(conflictWarning)), "DEDUP_ID_FROM to what names one event")
+			s.WantText("the log", fmt.Sprint(s.Logged(conflictWarning)), "IDs of their own")
 			s.WantText("show", s.run("", "dead-letters show orders --id A-1"), otherKind, hint)
 		})
 	}

@@ -36,9 +36,9 @@ func TestAnotherEventUnderAUsedIDIsKept(t *testing.T) {
 
 		s.WantLogged(1, conflictWarning, "level=WARN", "routing_key=order.shipped", "same_body=true")
 		s.WantLogged(50, "dead letter", "routing_key=order.shipped")
-		s.WantText("the log", fmt.Sprint(s.Logged(conflictWarning)), idFromEvent+" and", "is then processed again")
+		s.WantText("the log", fmt.Sprint(s.Logged(conflictWarning)), idFromEvent+" by the steps in", "conflicts.md#changing-the-id")
 		s.WantText("the page", story.StatusPageOf(r), "messages share an ID", "routing-key+json:/orderId")
-		s.WantText("check", s.Command("check").Stdout, sharedIDWarning, idFromEvent, "rabbitonce redrive orders --reason conflict")
+		s.WantText("check", s.Command("check").Stdout, sharedIDWarning, idFromEvent)
 
 		r.Stop()
 		s.Start("second", idFromEvent)
@@ -174,7 +174,7 @@ func TestTheSuggestedIDKeepsOtherMessagesFlowing(t *testing.T) {
 		s.send("order.shipped.3", orderEvent("A-1", ""))
 		s.awaitDeadLetters()
 
-		s.WantText("the page", story.StatusPageOf(r), "to what names one event")
+		s.WantText("the page", story.StatusPageOf(r), "IDs of their own")
 	})
 }
 

@@ -137,7 +137,7 @@ func TestTheDeadLetterSaysWhyNoIDWasFound(t *testing.T) {
 	})
 }
 
-func TestAHeaderThatLooksLikeTheIDIsNamedInPlaceOfTheHash(t *testing.T) {
+func TestAHeaderThatLooksLikeTheIDIsNamed(t *testing.T) {
 	const remedy = "set DEDUP_ID_FROM=message-id,header:x-message-id,header:_watermill_message_uuid"
 
 	for header, isNamed := range map[string]bool{"_watermill_message_uuid": true, "customer-uuid": false, "event-id": false} {
@@ -151,7 +151,7 @@ func TestAHeaderThatLooksLikeTheIDIsNamedInPlaceOfTheHash(t *testing.T) {
 
 			for place, text := range map[string]string{"dead letter": story.FirstDeadLetterHeaders(w), "log": fmt.Sprint(w.Logs())} {
 				w.Want("the "+place+" names the header", strings.Contains(text, remedy), isNamed)
-				w.Want("the "+place+" suggests the hash", strings.Contains(text, "DEDUP_ON_MISSING_ID=hash"), !isNamed)
+				w.Want("the "+place+" leaves the choice to the manual", strings.Contains(text, "choose-the-id.md"), !isNamed)
 			}
 		})
 	}

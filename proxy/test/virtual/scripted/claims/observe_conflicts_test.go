@@ -21,7 +21,7 @@ func TestObserveModeKeepsWhatAnInboxSkips(t *testing.T) {
 		s.send("order.paid", orderEvent("A-1", detailOfPaid))
 	}
 	followRemedy := func(s *topicShop, r *world.Replica) {
-		s.WantText("check", s.Command("check").Stdout, idFromEvent, "rabbitonce redrive orders --reason conflict-sent")
+		s.WantText("check", s.Command("check").Stdout, idFromEvent, "conflicts.md#changing-the-id")
 
 		r.Stop()
 		s.Start("corrected", idFromEvent)
@@ -173,7 +173,7 @@ func TestACopyWhoseWorkMayBeDoneStaysOutOfTheRemedy(t *testing.T) {
 	}
 	followRemedies := func(s *topicShop, r *world.Replica) {
 		const doubt = "may have been done"
-		s.WantText("check", s.Command("check").Stdout, "conflict-unknown")
+		s.WantText("check", s.Command("check").Stdout, "conflicts.md#changing-the-id")
 		s.WantText("inspect", strings.Join(strings.Fields(s.Command("inspect", "orders", "A-1").Stdout), " "), doubt)
 
 		r.Stop()
@@ -320,7 +320,7 @@ func TestTheWarningOfSharedIDsIsLoggedOnceAnHour(t *testing.T) {
 		s.send("order.paid", orderEvent("A-1", "at 9"), orderEvent("A-1", "at 10"), orderEvent("A-1", "at 11"))
 		s.awaitDeadLetters()
 		s.WantLogged(1, conflictWarning, "same_body=false")
-		s.WantText("the page", story.StatusPageOf(r), "to what names one event", "2 with another body")
+		s.WantText("the page", story.StatusPageOf(r), "IDs of their own", "2 with another body")
 
 		time.Sleep(time.Hour)
 		s.send("order.paid", orderEvent("A-1", "at 12"))

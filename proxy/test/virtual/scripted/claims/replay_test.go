@@ -33,7 +33,7 @@ func TestASkippedReplayIsReportedAndWorksAfterForget(t *testing.T) {
 		story.PublishThenWait(w, time.Second, "new")
 		w.WantLogged(1, "many "+story.SkippedInARow)
 		must.Contain(t, w.Command("inspect", world.Queue).Stdout,
-			story.SkippedInARow, "120 in a row", "forget orders --done --ids FILE --dry-run")
+			story.SkippedInARow, "120 in a row", "docs/3-run/replays.md")
 
 		counted := story.RunWithInput(w, "forget orders --done --since 3m --until 30s --dry-run", "", 0)
 		must.Contain(t, counted, "would forget: 120", "another time: 2")
@@ -125,7 +125,7 @@ func TestReusedIDsAreReplacedForAWholeSelection(t *testing.T) {
 			w.PublishTo(world.Queue, amqp.Publishing{MessageId: id, Body: fmt.Append(nil, "new event ", i)})
 		}
 		time.Sleep(5 * time.Second)
-		must.Contain(t, w.Command("inspect", world.Queue).Stdout, "reuses its IDs after a restore")
+		must.Contain(t, w.Command("inspect", world.Queue).Stdout, "IDs of their own", "conflicts.md#conflicts")
 		story.RunWithInput(w, "resume orders --release-brake", "", 0)
 		time.Sleep(time.Minute)
 

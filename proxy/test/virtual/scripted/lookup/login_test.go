@@ -167,7 +167,6 @@ func TestAUsedUpQuotaIsNotBlamedOnTheLogin(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		w.WantText("the notice", story.NoticesFrom(r, status.SeverityStopped), "no session that the service accepts", "works, but")
-		w.Want("the page names a quota", strings.Contains(story.StatusPageOf(r), "used-up quota"), true)
 	})
 }
 

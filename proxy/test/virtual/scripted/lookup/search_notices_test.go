@@ -1,13 +1,9 @@
 package lookup
 
 import (
-	"net/http"
-	"slices"
 	"testing"
 	"time"
 
-	"rabbitonce/proxy/test/kit/must"
-	"rabbitonce/proxy/test/kit/story"
 	"rabbitonce/proxy/test/kit/world"
 )
 
@@ -35,33 +31,5 @@ func TestAReplicaThatStartsKnowsThatAMessageWaitsForTheSearch(t *testing.T) {
 		r = r.StartAgain("RETRY_BACKOFF=1h")
 		time.Sleep(time.Minute)
 		r.WantMetric(`rabbitonce_notice{name="search"}`, 1)
-	})
-}
-
-func TestLateWorkAdvisesRetryNowOnlyIfThatEndsAWait(t *testing.T) {
-	lateRemedy := func(w *world.World, reply world.Reply) string {
-		w.Script("order", reply)
-		r := w.Start("first")
-		w.Publish("order")
-		w.Until(6 * time.Minute)
-		return story.ShownNotice(r, "late").Remedy.String()
-	}
-
-	longWaits := []string{"FORWARD_TIMEOUT=450s", "RETRY_BACKOFF=10m"}
-	options := world.Options{Environ: slices.Concat(searchingByMark.Environ, atDefaultTimes, longWaits)}
-
-	world.RunCase(t, "after an unknown outcome", options, func(t *testing.T, w *world.World) {
-		remedy := lateRemedy(w, world.Reply{Status: http.StatusInternalServerError})
-
-		must.Contain(t, remedy, "no command shortens")
-		must.Omit(t, remedy, "retry-now")
-	})
-
-	world.RunCase(t, "after a failure", options, func(t *testing.T, w *world.World) {
-		must.Contain(t, lateRemedy(w, world.Reply{Status: http.StatusNotFound}), "rabbitonce retry-now")
-
-		w.Want("exit code", w.Command("retry-now", world.Queue).Code, 0)
-		time.Sleep(5 * time.Second)
-		w.Want("requests", len(w.Requests()), 2)
 	})
 }

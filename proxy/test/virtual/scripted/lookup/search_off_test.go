@@ -35,13 +35,13 @@ func (a *searchApp) answerFirst(replies ...world.Reply) {
 	})
 }
 
-// retryAndTurnSearchOff retries a dead letter in doubt while the search fails, and follows the page's remedy.
+// retryAndTurnSearchOff retries a dead letter in doubt while the search fails, and follows the runbook.
 func (a *searchApp) retryAndTurnSearchOff(r *world.Replica, settings ...string) {
 	a.leaveDeadLetterInDoubt()
 
 	a.set(failingSearch)
 	retryOnlyDeadLetter(a.w)
-	a.wantNotice(r, searchOff, "Keep the other settings", "unknown-outcome dead letter is then sent without a search")
+	a.wantNotice(r, untrustedSearch)
 
 	r.Stop()
 	r.StartAgain(slices.Concat([]string{searchOff}, atDefaultTimes, settings)...)

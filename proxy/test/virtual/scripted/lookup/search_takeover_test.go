@@ -11,7 +11,7 @@ import (
 )
 
 func TestTheLateCommitOfAKilledReplicaIsNotRepeated(t *testing.T) {
-	const awaited = "a request of a lost replica may still save its work"
+	const awaited = "a request without a recorded answer may still save its work"
 
 	for name, c := range map[string]struct {
 		commitAfter time.Duration

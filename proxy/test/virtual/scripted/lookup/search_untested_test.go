@@ -42,7 +42,7 @@ func TestAnItemThatIsOlderThanItsMessageAcknowledgesNothing(t *testing.T) {
 		w.Publish("undone", "good")
 		time.Sleep(10 * time.Minute)
 		app.wantItems("good", 1)
-		app.wantNotice(r, foundBefore, "such as its mark", searchOff)
+		app.wantNotice(r, foundBefore, "such as its mark")
 		r.WantMetric(`rabbitonce_notice{name="search"}`, 1)
 
 		r.Stop()
@@ -196,7 +196,7 @@ func TestNothingIsResentBeforeTheSearchHasFoundASuccess(t *testing.T) {
 		r := w.Start("first")
 		w.Publish("done")
 		time.Sleep(time.Minute)
-		app.wantNotice(r, untestedSearch, "publish one", searchOff)
+		app.wantNotice(r, untestedSearch, "publish one")
 
 		w.Publish("good")
 		time.Sleep(2 * time.Minute)

@@ -114,8 +114,7 @@ func TestAnApplicationThatAnswersWithPagesIsToldWhatToSet(t *testing.T) {
 		time.Sleep(5 * time.Second)
 
 		w.WantText("the dead letter's cause", deadLetterHeader(w, "error"), "the answer is a web page", advice)
-		r.WantAdmin("GET /queues/orders/messages", http.StatusOK, "a success does not count", advice,
-			"first check whether the service did the work")
+		r.WantAdmin("GET /queues/orders/messages", http.StatusOK, "answered 200, but the answer is a web page", advice)
 
 		r.Stop()
 		w.Start("second", "FORWARD_DONE_TEXT=Thank")

@@ -121,7 +121,7 @@ func TestRepeatedConflictsSuggestTheSettingThatEndsThem(t *testing.T) {
 	options := world.Options{Environ: []string{"RETRY_BACKOFF=1s", "RETRY_MAX_ATTEMPTS=1", world.RetryUnknown}}
 
 	world.Run(t, options, func(t *testing.T, w *world.World) {
-		const setting, message = "FORWARD_STATUS_DONE=200-299,409", "the service has answered 409 several times in a row"
+		const setting, message = "FORWARD_STATUS_REJECT=400,409,422", "the service has answered 409 several times in a row"
 		w.Handle(world.Always(world.Reply{Status: http.StatusConflict}))
 		first := w.Start("first")
 		w.Publish("a")
@@ -133,9 +133,9 @@ func TestRepeatedConflictsSuggestTheSettingThatEndsThem(t *testing.T) {
 		w.WantText("the status", first.Status().Queues[0].Hint, setting)
 		first.Stop()
 		w.Start("second", setting)
-		w.Publish("a", "b")
+		w.Publish("b")
 		time.Sleep(time.Minute)
 		w.WantRequests("a #1 409", "a #2 409", "a #3 409", "a #4 409", "b #1 409")
-		w.WantFinished()
+		w.WantFinished("a rejected", "b rejected")
 	})
 }

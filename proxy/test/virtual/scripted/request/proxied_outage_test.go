@@ -169,8 +169,8 @@ func TestThePageSaysThatTheServiceIsDownBehindItsProxy(t *testing.T) {
 					r.WantMetric(`rabbitonce_queue_paused{why="service"}`, 1)
 					r.WantAdmin("GET /queues/orders/messages", http.StatusOK, `the service is down behind its proxy"`)
 				}
-				advised := strings.Contains(r.Admin("GET /queues/orders/messages").Body, "To avoid trials")
-				w.Want("a health path is advised", advised, !strings.HasPrefix(health, frontHealth))
+				advised := strings.Contains(r.Admin("GET /queues/orders/messages").Body, "Without FORWARD_HEALTH_PATH")
+				w.Want("a health path is named", advised, !strings.HasPrefix(health, frontHealth))
 				w.WantLogged(1, "waiting", "part=service", "why=behind-proxy")
 				w.Want("lines with the secret", len(w.Logs()) > 0 && !containsSecret(w, "secret-token"), true)
 				f.setDown(false)

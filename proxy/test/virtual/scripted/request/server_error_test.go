@@ -34,7 +34,6 @@ func TestADeadLetterSaysHowToGetFewerOfItsKind(t *testing.T) {
 	const (
 		saved  = "may have saved the work"
 		health = "set FORWARD_HEALTH_PATH"
-		brake  = "resume --release-brake"
 	)
 	redirect := func(location string) world.Reply {
 		return world.Reply{Status: http.StatusFound, Header: http.Header{"Location": {location}}}
@@ -46,16 +45,14 @@ func TestADeadLetterSaysHowToGetFewerOfItsKind(t *testing.T) {
 		says     []string
 		omits    string
 	}{
-		"a 500":          {exception, nil, []string{saved, health, "only if every 500", "set FORWARD_STATUS_FAIL=500,", brake}, "..."},
-		"a late 500":     {world.Reply{Status: 500, Delay: 30 * time.Second}, nil, []string{saved, health}, "time limit"},
-		"a late 503":     {world.Reply{Status: 503, Delay: 30 * time.Second}, nil, []string{"came late", health}, "FORWARD_STATUS"},
-		"another 5xx":    {world.Reply{Status: 520}, nil, []string{saved, health}, "FORWARD_STATUS"},
-		"a health path":  {exception, []string{"FORWARD_HEALTH_PATH=/up"}, []string{"the health path must check"}, health},
-		"other failures": {exception, []string{"FORWARD_STATUS_FAIL=404"}, []string{"FORWARD_STATUS_FAIL=404,500,", brake}, "..."},
-		"a listed 500":   {exception, []string{"FORWARD_STATUS_UNKNOWN=500"}, nil, "FORWARD_STATUS_FAIL"},
-		"a form":         {redirect("/orders/17"), nil, []string{"FORWARD_STATUS_DONE", "FORWARD_DONE_TEXT"}, "https"},
-		"forced https":   {redirect("https://service/messages"), nil, []string{"https address"}, "FORWARD_STATUS_DONE"},
-		"a login":        {redirect("/login"), nil, []string{"credentials", health, "without doing the work"}, "FORWARD_STATUS_DONE"},
+		"a 500":         {exception, nil, []string{saved, health}, "FORWARD_STATUS"},
+		"a late 500":    {world.Reply{Status: 500, Delay: 30 * time.Second}, nil, []string{saved, health}, "time limit"},
+		"a late 503":    {world.Reply{Status: 503, Delay: 30 * time.Second}, nil, []string{"came late", health}, "FORWARD_STATUS"},
+		"another 5xx":   {world.Reply{Status: 520}, nil, []string{saved, health}, "FORWARD_STATUS"},
+		"a health path": {exception, []string{"FORWARD_HEALTH_PATH=/up"}, []string{"the health path must check"}, health},
+		"a form":        {redirect("/orders/17"), nil, []string{"FORWARD_STATUS_DONE", "FORWARD_DONE_TEXT"}, "https"},
+		"forced https":  {redirect("https://service/messages"), nil, []string{"https address"}, "FORWARD_STATUS_DONE"},
+		"a login":       {redirect("/login"), nil, []string{"credentials", "without doing the work"}, "FORWARD_STATUS_DONE"},
 	} {
 		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
 			text := firstDeadLetterError(w, c.reply, c.settings...)
@@ -80,22 +77,20 @@ func TestTheListOfDeadLettersNamesTheCauseWithoutTheAdvice(t *testing.T) {
 
 			groups := w.Command("dead-letters", world.Queue).Stdout
 			must.Contain(t, groups, c.cause)
-			must.Omit(t, groups, "FORWARD_STATUS_FAIL")
+			must.Omit(t, groups, "FORWARD_HEALTH_PATH")
 		})
 	}
 }
 
-func TestTheNoticesOf500sTeachTheHealthPathAndTheSetting(t *testing.T) {
+func TestTheNoticesOf500sLeadToTheLog(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(exception))
 		r := w.Start("first")
 		w.Publish(world.IDs("m", 30)...)
 		time.Sleep(2 * time.Minute)
 
-		for _, condition := range []string{"dead-letters", "brake"} {
-			must.Contain(t, story.ShownNotice(r, condition).Remedy.String(), "set FORWARD_HEALTH_PATH", "set FORWARD_STATUS_FAIL=500")
-		}
-		must.Contain(t, story.ShownNotice(r, "brake").Remedy.String(), "may have saved the work", "--release-brake")
+		must.Contain(t, story.ShownNotice(r, "dead-letters").Remedy.String(), "its log shows why")
+		must.Contain(t, story.ShownNotice(r, "brake").Remedy.String(), "may have saved the work", "set FORWARD_HEALTH_PATH", "--release-brake")
 	})
 }
 

@@ -190,7 +190,7 @@ func TestAnUnlisted2xxCountsUnlessTheHealthPathFails(t *testing.T) {
 			w.WantDeadLetters("a unknown-outcome")
 			r.WantMetric(unlisted2xx, 4)
 			r.WantAdmin("GET /queues/orders/messages", http.StatusOK, "your handler answered 200, but only 204 counts")
-			w.WantText("the brake's hint", fmt.Sprint(w.Logged("", "notice=brake")), "send no output before it")
+			w.WantText("the brake's hint", fmt.Sprint(w.Logged("", "notice=brake")), "Earlier messages have succeeded")
 
 			time.Sleep(15 * time.Minute)
 			w.Want("the notice has ended", r.Status().Queues[0].Unlisted == nil, true)

@@ -135,19 +135,16 @@ func TestTheNoticeOfMissingRetriesEnds(t *testing.T) {
 	}
 }
 
-func TestTheRemedyForMissingRetriesFitsTheStore(t *testing.T) {
-	for store, c := range map[string]struct {
-		advised, refused string
-		follow           func(*world.World, *world.Replica) *world.Replica
-	}{
-		world.SharedStore: {"--all-replicas --for 5s", "restart", func(w *world.World, r *world.Replica) *world.Replica {
+func TestTheRunbookEndsTheNoticeOfMissingRetries(t *testing.T) {
+	for store, follow := range map[string]func(*world.World, *world.Replica) *world.Replica{
+		world.SharedStore: func(w *world.World, r *world.Replica) *world.Replica {
 			w.Want("exit code", w.Command("pause", world.Queue, "--all-replicas", "--for", "5s").Code, 0)
 			return r
-		}},
-		"DEDUP_STORE=memory": {"a restart ends this notice", "--all-replicas", func(_ *world.World, r *world.Replica) *world.Replica {
+		},
+		"DEDUP_STORE=memory": func(_ *world.World, r *world.Replica) *world.Replica {
 			r.Stop()
 			return r.StartAgain()
-		}},
+		},
 	} {
 		options := world.Options{Environ: append([]string{store}, awaiting.Environ...)}
 
@@ -155,11 +152,9 @@ func TestTheRemedyForMissingRetriesFitsTheStore(t *testing.T) {
 			r := loseRetries(w, "a")
 			w.Until(10 * time.Minute)
 
-			remedy := story.ShownNotice(r, "missing-retries").Remedy
-			must.Contain(t, remedy.String(), c.advised)
-			must.Omit(t, remedy.String(), c.refused)
+			must.Contain(t, story.ShownNotice(r, "missing-retries").Page, "RabbitonceWorkLate.md#missing-retries")
 
-			r = c.follow(w, r)
+			r = follow(w, r)
 			time.Sleep(10 * time.Minute)
 			w.Want("the notice", missesRetries(r), false)
 		})

@@ -14,7 +14,7 @@ func TestAConflictNamesACorrectionBeforeAnotherID(t *testing.T) {
 		story.Deliver(w, story.MessageWithBody("a", "corrected"))
 		story.Deliver(w, story.MessageWithBody("a", "original"))
 
-		before, _, found := strings.Cut(story.StatusPageOf(r), "Only if different events share an ID")
-		w.Want("a correction comes first", found && strings.Contains(before, "that you have corrected"), true)
+		before, _, found := strings.Cut(story.StatusPageOf(r), "If different events share an ID")
+		w.Want("a correction comes first", found && strings.Contains(before, "a corrected message"), true)
 	})
 }

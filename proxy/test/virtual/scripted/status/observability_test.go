@@ -46,7 +46,7 @@ func TestTheBrakeNamesWhatAStatusMayMean(t *testing.T) {
 	for code, words := range map[int][]string{
 		302: {"redirects to /login,", "credentials", "without doing the work"},
 		403: {"CSRF", "exempt the route"},
-		409: {"FORWARD_STATUS_DONE=200-299,409"},
+		409: {"its response shows the conflict"},
 		415: {"Content-Type: application/json to FORWARD_HEADERS"},
 		419: {"CSRF", "exempt the route"},
 		422: {"CSRF", "exempt the route"},

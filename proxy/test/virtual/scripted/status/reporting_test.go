@@ -89,7 +89,7 @@ func TestDeadLettersWithoutAnIDAreCountedAndExplained(t *testing.T) {
 		w.Publish("", "", "")
 		time.Sleep(time.Minute)
 		w.Want("the count", r.Queues[0].MissingIDDeadLetters(), int64(3))
-		w.WantText("the log", w.Logged("dead letter", "level=WARN")[0].String(), "message_id", "DEDUP_ON_MISSING_ID=hash")
+		w.WantText("the log", w.Logged("dead letter", "level=WARN")[0].String(), "message_id", "choose-the-id.md")
 	})
 }
 
@@ -112,7 +112,7 @@ func TestThreeAnswers409InARowGiveAHintUntilASuccess(t *testing.T) {
 		for n := 1; n <= 7; n++ {
 			w.Await("the next request", func() bool { return len(w.Requests()) == n })
 			time.Sleep(10 * time.Millisecond)
-			w.Want("a hint", strings.Contains(r.Status().Queues[0].Hint, "FORWARD_STATUS_DONE=200-299,409"), n == 6)
+			w.Want("a hint", strings.Contains(r.Status().Queues[0].Hint, "FORWARD_STATUS_REJECT=400,409,422"), n == 6)
 			if n == 5 { // an unreachable service does not end the row
 				w.SetDown(world.ServiceAddress, true)
 				time.Sleep(2 * time.Second)

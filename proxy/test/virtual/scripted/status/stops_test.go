@@ -205,7 +205,6 @@ func TestTheBrakeNamesTheTTLWhileItHoldsAllMessages(t *testing.T) {
 
 func TestTheWarningSaysWhatBecameOfTheMessages(t *testing.T) {
 	const redriveExpired = "rabbitonce redrive orders --from dropped --reason broker-expired --since "
-	const olderDrops = "before the queue had the exchange must be resent"
 	ttl := story.ExpiringAfter(20 * time.Second)
 	toExchange := amqp.Table{"x-message-ttl": int64(20_000), "x-dead-letter-exchange": "dlx"}
 	withAPI := []string{story.WithManagement}
@@ -220,13 +219,13 @@ func TestTheWarningSaysWhatBecameOfTheMessages(t *testing.T) {
 		"no exchange": {arguments: ttl, settings: withAPI, says: []string{"are lost, because", "with the same IDs"}, omits: "redrive"},
 		"unread policies": {
 			arguments: ttl,
-			says:      []string{"are lost, unless a policy", "rabbitmqctl list_policies -p /", "--from NAME", olderDrops}, omits: "list_bindings",
+			says:      []string{"are lost, unless a policy", "rabbitmqctl list_policies -p /", "--from NAME"}, omits: "list_bindings",
 		},
 		"unread bindings": {
 			arguments: toExchange,
-			says:      []string{`the exchange "dlx"`, "rabbitmqctl list_bindings -p /", "--from NAME", olderDrops}, omits: "are lost",
+			says:      []string{`the exchange "dlx"`, "rabbitmqctl list_bindings -p /", "--from NAME"}, omits: "are lost",
 		},
-		"known bindings": {arguments: toExchange, settings: withAPI, says: []string{redriveExpired, olderDrops}, omits: "NAME"},
+		"known bindings": {arguments: toExchange, settings: withAPI, says: []string{redriveExpired}, omits: "NAME"},
 		"all in a policy": {
 			policy: map[string]any{"message-ttl": 20_000, "dead-letter-exchange": "dlx"}, settings: withAPI,
 			says: []string{redriveExpired}, omits: "are lost",

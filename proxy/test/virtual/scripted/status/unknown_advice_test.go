@@ -29,7 +29,7 @@ func TestTimeoutsInLineAdviseALowerConcurrency(t *testing.T) {
 		r := start(w)
 		w.Until(3 * time.Minute)
 
-		must.Contain(t, story.ShownNotice(r, "dead-letters").Remedy.String(), "up to 16 requests", "4 queues", "lower FORWARD_CONCURRENCY")
+		must.Contain(t, story.ShownNotice(r, "dead-letters").Remedy.String(), "the 16 requests", "lower FORWARD_CONCURRENCY")
 	})
 
 	world.RunCase(t, "as advised", options, func(_ *testing.T, w *world.World) {
@@ -41,7 +41,7 @@ func TestTimeoutsInLineAdviseALowerConcurrency(t *testing.T) {
 	})
 }
 
-func TestEveryNoticeOfTimeoutsBeginsWithTheWorkers(t *testing.T) {
+func TestEveryNoticeOfTimeoutsNamesTheWorkers(t *testing.T) {
 	world.Run(t, world.Options{}, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Hang: true}))
 		r := w.Start("first")
@@ -53,7 +53,7 @@ func TestEveryNoticeOfTimeoutsBeginsWithTheWorkers(t *testing.T) {
 			}
 
 			remedy := story.ShownNotice(r, name).Remedy
-			must.Contain(t, remedy.String(), "Compare the service's workers", "up to 4 requests")
+			must.Contain(t, remedy.String(), "a lock", "too few workers for the 4 requests")
 			must.Omit(t, remedy.String(), "aise FORWARD_CONCURRENCY", "FORWARD_HEALTH_PATH")
 		}
 	})
@@ -78,7 +78,7 @@ func TestARequestThatASilentStoreCutOffAdvisesALongerLease(t *testing.T) {
 		notice := play(w, "DEDUP_LEASE=30s")
 
 		must.Contain(t, w.Logged("the brake is on")[0].String(), "DEDUP_LEASE=65s")
-		must.Contain(t, notice.Remedy.String(), "DEDUP_LEASE=65s", "rolls back")
+		must.Contain(t, notice.Remedy.String(), "DEDUP_LEASE=65s")
 		must.Omit(t, notice.Remedy.String(), "FORWARD_CONCURRENCY")
 	})
 
@@ -90,10 +90,9 @@ func TestARequestThatASilentStoreCutOffAdvisesALongerLease(t *testing.T) {
 
 func TestTheNoticeOfDeadLettersAdvisesOnTheCauseOfTheirUnknownOutcome(t *testing.T) {
 	const (
-		workers      = "Compare the service's workers"
-		proxyTimeout = "above FORWARD_TIMEOUT (60s)"
-		ownTimeout   = "set FORWARD_TIMEOUT above"
-		anyAdvice    = "remove the cause"
+		workers      = "too few workers"
+		proxyTimeout = "below FORWARD_TIMEOUT (60s)"
+		crash        = "a restart without a drain"
 	)
 	timeLimit := world.Reply{Delay: 5 * time.Second, Status: http.StatusServiceUnavailable}
 	lateGateway := world.Reply{Delay: 30 * time.Second, Status: http.StatusGatewayTimeout}
@@ -103,17 +102,17 @@ func TestTheNoticeOfDeadLettersAdvisesOnTheCauseOfTheirUnknownOutcome(t *testing
 		reply     world.Reply
 		says, not string
 	}{
-		"a timeout":         {nil, world.Reply{Hang: true}, ownTimeout, proxyTimeout},
-		"a lost connection": {nil, world.Reply{Drop: true}, "a restart without a drain", workers},
-		"a late 504":        {nil, lateGateway, workers, ownTimeout},
-		"a late 503":        {nil, timeLimit, "a time limit of its own", workers},
+		"a timeout":         {nil, world.Reply{Hang: true}, workers, proxyTimeout},
+		"a lost connection": {nil, world.Reply{Drop: true}, crash, workers},
+		"a late 504":        {nil, lateGateway, proxyTimeout, workers},
+		"a late 503":        {nil, timeLimit, crash, workers},
 		"a listed status": {
 			[]string{"FORWARD_STATUS_UNKNOWN=499-599"},
 			world.Reply{Status: http.StatusInternalServerError},
-			"why its answer does not confirm", proxyTimeout,
+			"have not confirmed the work", proxyTimeout,
 		},
-		"after the last resend": {[]string{world.RetryUnknown, "FORWARD_UNKNOWN_MAX=1"}, lateGateway, proxyTimeout, ownTimeout},
-		"a rejection":           {nil, world.Reply{Status: http.StatusUnprocessableEntity}, "rabbitonce console", anyAdvice},
+		"after the last resend": {[]string{world.RetryUnknown, "FORWARD_UNKNOWN_MAX=1"}, lateGateway, proxyTimeout, workers},
+		"a rejection":           {nil, world.Reply{Status: http.StatusUnprocessableEntity}, "rabbitonce console", "log"},
 	} {
 		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
 			w.Script("order", tc.reply)
@@ -122,7 +121,7 @@ func TestTheNoticeOfDeadLettersAdvisesOnTheCauseOfTheirUnknownOutcome(t *testing
 			w.Until(time.Hour) // an operator may look much later
 
 			remedy := story.ShownNotice(r, "dead-letters").Remedy
-			must.Contain(t, remedy.String(), tc.says, "first check whether the service did the work")
+			must.Contain(t, remedy.String(), tc.says, "rabbitonce dead-letters QUEUE")
 			must.Omit(t, remedy.String(), tc.not, "forget", "--all", "redrive")
 		})
 	}
@@ -135,7 +134,7 @@ func TestTheAdviceOnAnUnknownOutcomeEndsWithItsDeadLetter(t *testing.T) {
 		r := w.Start("first")
 		w.Publish("slow")
 		w.Until(2 * time.Minute)
-		must.Contain(t, story.ShownNotice(r, "dead-letters").Remedy.String(), "FORWARD_TIMEOUT")
+		must.Contain(t, story.ShownNotice(r, "dead-letters").Remedy.String(), "timed out")
 
 		w.Want("exit code", w.Command("dead-letters", "done", world.Queue, "--id", "slow", "--yes").Code, 0)
 		w.Publish("invalid")
@@ -143,29 +142,13 @@ func TestTheAdviceOnAnUnknownOutcomeEndsWithItsDeadLetter(t *testing.T) {
 
 		remedy := story.ShownNotice(r, "dead-letters").Remedy
 		must.Contain(t, remedy.String(), "rabbitonce console")
-		must.Omit(t, remedy.String(), "FORWARD_TIMEOUT")
+		must.Omit(t, remedy.String(), "timed out")
 	})
 }
 
 func TestADeadLetterWithoutAnAnswerNamesItsCause(t *testing.T) {
 	options := world.Options{Environ: []string{world.SharedStore}}
 	causes := func(w *world.World) string { return w.Command("dead-letters", world.Queue).Stdout }
-
-	world.RunCase(t, "a crash", options, func(t *testing.T, w *world.World) {
-		w.Script("order", world.Reply{Hang: true})
-		killed := w.Start("killed")
-		w.Publish("order")
-		w.AwaitRequest("order", 1)
-		killed.Kill()
-
-		r := w.Start("second")
-		w.Until(3 * time.Minute)
-
-		must.Contain(t, causes(w), "its replica crashed")
-		remedy := story.ShownNotice(r, "dead-letters").Remedy
-		must.Contain(t, remedy.String(), "why a replica was killed", "SHUTDOWN_GRACE (65s)")
-		must.Omit(t, remedy.String(), "FORWARD_HEALTH_PATH")
-	})
 
 	world.RunCase(t, "a silent job", options, func(t *testing.T, w *world.World) {
 		w.Handle(world.AcceptFirst)
@@ -206,35 +189,4 @@ func TestAChosenRetryRaisesNoNoticeOfItsRepeats(t *testing.T) {
 		w.Want("requests", len(w.Requests()), 3)
 		w.Want("notices", len(story.NoticesOnThePage(r)), 0)
 	})
-}
-
-func TestThePageNamesTheHealthPathIfABrokenServiceCountsAsUp(t *testing.T) {
-	hangUp := world.Reply{Drop: true}
-	unavailable := world.Reply{Status: http.StatusServiceUnavailable}
-
-	for name, tc := range map[string]struct {
-		settings []string
-		reply    world.Reply
-		messages int
-		notice   string
-		check    func(testing.TB, string, ...string)
-	}{
-		"a balancer hangs up": {[]string{world.RetryUnknown}, hangUp, 2, "waiting", must.Contain},
-		"on a busy queue":     {[]string{world.RetryUnknown}, hangUp, 30, "brake", must.Contain},
-		"by default":          {nil, hangUp, 2, "dead-letters", must.Contain},
-		"only 503":            {nil, unavailable, 2, "waiting", must.Contain},
-		"it is set":           {[]string{"FORWARD_HEALTH_PATH=/health"}, unavailable, 2, "waiting", must.Omit},
-		"a rate limit":        {nil, world.Reply{Status: http.StatusTooManyRequests}, 2, "waiting", must.Omit},
-	} {
-		world.RunCase(t, name, world.Options{Environ: tc.settings}, func(t *testing.T, w *world.World) {
-			w.Handle(world.Always(tc.reply))
-			r := w.Start("first")
-			w.Publish(world.IDs("order", tc.messages)...)
-			w.Until(110 * time.Second)
-
-			notice := story.ShownNotice(r, tc.notice)
-			w.Want("the notice", notice.Name, tc.notice)
-			tc.check(t, notice.Remedy.String(), "FORWARD_HEALTH_PATH")
-		})
-	}
 }
