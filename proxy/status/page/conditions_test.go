@@ -192,7 +192,7 @@ func conditionCases() map[string]conditionCase {
 		"store down": {
 			func(s snapshot) { s.Store = refused },
 			"store", stopped,
-			[]string{"does not answer", "Do not restart", "dial tcp: refused"},
+			[]string{"does not answer", "REDIS_URL", "Do not restart", "dial tcp: refused"},
 		},
 		"none succeeds": {
 			func(s snapshot) { s.Retrying = 1 },
