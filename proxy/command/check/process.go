@@ -90,7 +90,7 @@ func judgeQueueState(queue string, state admin.FailuresAnswer) (findings []findi
 	for _, notice := range notices {
 		if needsAttention(notice) {
 			advice := notice.RemedyFor(queue)
-			if notice.Page != "" && notice.Command == "" { // nothing may follow a command that is to be pasted
+			if notice.Page != "" && strings.HasSuffix(advice.String(), ".") { // nothing may follow a command that ends the remedy
 				advice += remedy.Prose(" See " + notice.Page)
 			}
 
