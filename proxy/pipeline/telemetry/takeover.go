@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"rabbitonce/proxy/pipeline/message"
-	"rabbitonce/proxy/status/unknown"
 )
 
 // TookOver logs and counts the unknown outcome of an attempt whose claim has expired. next names the step that followed.
@@ -12,11 +11,10 @@ import (
 func (t *Telemetry) TookOver(m *message.Message, attempt int, next string) {
 	t.metrics.takeovers.Inc()
 
-	t.log.Warn("the outcome of a request is unknown: its replica crashed or lost the claim",
+	t.log.Warn("the outcome of a request is unknown: no answer was recorded before its claim expired",
 		"id", m.LogID(),
 		m.Event.LogFields(),
 		"attempt", attempt,
-		"cause", unknown.NoAnswerRecorded,
 		"next", next)
 }
 

@@ -8,7 +8,7 @@ import (
 	"rabbitonce/proxy/test/kit/world"
 )
 
-const takeoverWarning = "the outcome of a request is unknown: its replica crashed or lost the claim"
+const takeoverWarning = "the outcome of a request is unknown: no answer was recorded before its claim expired"
 
 func TestATakeoverIsReportedOnce(t *testing.T) {
 	withLookup := []string{"FORWARD_ON_UNKNOWN=lookup", "FORWARD_LOOKUP_URL=" + world.LookupURL}
