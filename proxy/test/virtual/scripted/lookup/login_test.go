@@ -3,7 +3,6 @@ package lookup
 import (
 	"fmt"
 	"net/http"
-	"strings"
 	"testing"
 	"time"
 
