@@ -185,8 +185,8 @@ func (i *importer) selectMissing(ctx context.Context, batch []republish.DeadLett
 func (i *importer) checkComplete() error {
 	hasRead := i.result.Imported+i.result.Present > 0
 	if i.storeErr != nil && hasRead && !errors.Is(i.storeErr, errMemoryStore) {
-		return fmt.Errorf("the dead letters are imported, but the store cannot tell whether any is still marked as done: %w. "+
-			"Run the import again before you retry them", i.storeErr)
+		return fmt.Errorf("the store cannot tell whether an imported dead letter is still marked as done: %w. "+
+			"Run the import again before you retry any", i.storeErr)
 	}
 	return stillDoneError(i.result.StillDone)
 }

@@ -66,7 +66,7 @@ func summarize(dead republish.DeadLetter) Summary {
 		Type:       name.Type,
 		BodyStart:  bodyStart,
 
-		SearchedInVain: hasNotFoundMark(dead),
+		SearchedInVain: letter.HasNotFoundMark(dead),
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/republish"
-	"rabbitonce/proxy/deadletters/letter"
 )
 
 // A dead letter may be corrected despite an unknown outcome, if the search has not found its work. The correction keeps
@@ -35,10 +34,4 @@ func markAsCorrection(message *broker.Delivery, dead republish.DeadLetter) {
 
 	message.Headers = maps.Clone(message.Headers)
 	message.Headers[republish.CorrectedHeader] = deadID
-}
-
-// hasNotFoundMark reports whether a search found no work before the dead letter was written. Unlike wasSearchedInVain, it
-// does not ask the store, and so is only good for advice.
-func hasNotFoundMark(dead republish.DeadLetter) bool {
-	return dead.Headers[republish.NotFoundHeader] == letter.Annotation(dead, "dead-id")
 }

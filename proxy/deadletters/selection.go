@@ -24,7 +24,7 @@ type Selection struct {
 	sentCopies      int
 	withoutID       int
 	old             int       // set by Select for a retry
-	searches        bool      // set by Select: a retry searches for the work first
+	searches        bool      // set by Select: a retry searches first for the work of each unknown outcome
 	byID            namesakes // set by Select, if it selects by ID or asks for unknown outcomes
 
 	twinKeys    letter.Names
@@ -69,6 +69,7 @@ func (s *Selection) add(dead republish.DeadLetter) bool {
 	s.Count++
 	if letter.HasReason(dead, dedup.ReasonUnknownOutcome) {
 		s.unknownOutcomes++
+		s.searches = s.searches && letter.HasNotFoundMark(dead)
 	}
 	if letter.IsSentCopy(dead) {
 		s.sentCopies++

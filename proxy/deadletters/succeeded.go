@@ -37,7 +37,7 @@ func (t *Tally) add(dead republish.DeadLetter, since success) {
 		t.Succeeded++
 	case letter.HasReason(dead, dedup.ReasonUnknownOutcome):
 		t.Undecided++
-		if hasNotFoundMark(dead) {
+		if letter.HasNotFoundMark(dead) {
 			t.NotFound++
 		}
 	}

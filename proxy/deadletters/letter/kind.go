@@ -91,7 +91,7 @@ func fullCause(dead republish.DeadLetter) string {
 	switch {
 	case dead.Reason != dedup.ReasonUnknownOutcome.String():
 		return line
-	case hasResponse && isNotFound(dead): // behind a proxy, those that the search cannot settle have the same response
+	case hasResponse && HasNotFoundMark(dead): // behind a proxy, those that the search cannot settle have the same response
 		return failure.NotFoundBySearch + ": " + line
 	case Status(dead)/100 == 2 && Annotation(dead, "error") == "": // its response is probably that of a success, such as an item's number
 		return strings.TrimSuffix(unlistedSuccess+": "+line, ": ")
@@ -100,8 +100,9 @@ func fullCause(dead republish.DeadLetter) string {
 	}
 }
 
-// isNotFound reports whether a search has missed the work of this dead letter, and not that of an earlier one.
-func isNotFound(dead republish.DeadLetter) bool {
+// HasNotFoundMark reports whether a search found no work before this dead letter was written. It does not ask the store
+// whether a request has followed, and so is only good for advice.
+func HasNotFoundMark(dead republish.DeadLetter) bool {
 	deadID := Annotation(dead, "dead-id")
 	return deadID != "" && dead.Headers[republish.NotFoundHeader] == deadID
 }

@@ -21,8 +21,8 @@ func locate(q config.Queue, record dedup.Record, now time.Time) string {
 		return "finished. Until the record expires, a duplicate is acknowledged without a request"
 	case dedup.StateDead:
 		if until := searchedUntil(q, record); now.Before(until) {
-			return "waiting for a search, because a slow request can still save its work. Unless the search finds it, " +
-				"it goes to " + deadLetterLocation(q) + " by " + until.UTC().Format(time.RFC3339)
+			return "in " + deadLetterLocation(q) + ", or waiting for a search until " + until.UTC().Format(time.RFC3339) +
+				", because a slow request can still save its work"
 		}
 		return locateDead(q, record, now)
 	case dedup.StateProcessing:

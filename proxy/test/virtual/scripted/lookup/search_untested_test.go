@@ -390,6 +390,9 @@ func TestAListShowsWhatTheSearchHasMissedBehindAProxy(t *testing.T) {
 				w.WantText("the cause", listed, "Gateway Time-out")
 				w.Want("marked as missing: "+listed, strings.Contains(listed, "the search has not found its work"), want)
 			}
+
+			warning := w.Command("dead-letters", "retry", world.Queue, "--id", id, "--reason", "unknown-outcome").Stderr
+			w.Want("promises a search: "+warning, strings.Contains(warning, "the retry searches first"), want)
 		}
 	})
 }
