@@ -23,7 +23,7 @@ func (c *Config) SearchSetting() string {
 func (c *Config) checkQuery() (problems []error) {
 	if c.HealthPath == "" {
 		problems = append(problems, errors.New("FORWARD_LOOKUP_BODY needs FORWARD_HEALTH_PATH: "+
-			"set it to a page of the service, because the database cannot show that the service is frozen"))
+			"set it to a page of the service, because the database cannot show whether the service answers"))
 	}
 	if slices.Contains(c.QueryPlaceholders, "mark") && !c.SendsMark() {
 		problems = append(problems, errors.New("FORWARD_LOOKUP_BODY has {mark}, but no request has it: "+
@@ -35,7 +35,7 @@ func (c *Config) checkQuery() (problems []error) {
 // checkNoSearchRequest refuses the settings that only a search by HTTP can follow.
 func (c *Config) checkNoSearchRequest() (problems []error) {
 	if c.HealthPath == healthByLookup {
-		problems = append(problems, errors.New("FORWARD_HEALTH_PATH is lookup, but the database cannot show that the service is frozen: "+
+		problems = append(problems, errors.New("FORWARD_HEALTH_PATH is lookup, but the database cannot show whether the service answers: "+
 			"set a path that starts with /"))
 	}
 	if c.LookupHeaders != "" {

@@ -9,7 +9,7 @@ const (
 	WhySearchUntestable = "untestable" // the latest work was purged, or the health path fails
 )
 
-const untrustedRemedy = "Correct what the error names. If the latest work was only deleted, the next success ends this."
+const untrustedRemedy = "Correct what the error names."
 
 // searchEchoes returns the notice of a queue that does not start because of its search.
 func searchEchoes(s *Snapshot) *Notice {

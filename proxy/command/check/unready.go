@@ -64,9 +64,11 @@ func healthStatusRemedy(status int) string {
 	switch {
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
 		return "put the token or credentials that the service expects into FORWARD_HEADERS. If they expire, set FORWARD_LOGIN_URL"
-	case status == http.StatusNotFound, status == http.StatusMethodNotAllowed:
-		return "correct FORWARD_HEALTH_PATH: name a route that answers GET and does no work, and so not the handler. " +
-			"If the service takes only POST, search with FORWARD_LOOKUP_BODY, and set FORWARD_HEALTH_PATH=lookup"
+	case status == http.StatusNotFound:
+		return "correct FORWARD_HEALTH_PATH: name a route that does no work on a GET"
+	case status == http.StatusMethodNotAllowed:
+		return "name a route that answers GET in FORWARD_HEALTH_PATH. If the service has none, set FORWARD_HEALTH_STATUS=405, " +
+			"or with a search by HTTP, FORWARD_HEALTH_PATH=lookup"
 	case status < http.StatusMultipleChoices:
 		return "look for a login or maintenance page at that path, or correct FORWARD_HEALTH_STATUS"
 	case status < http.StatusBadRequest:

@@ -46,3 +46,21 @@ func TestRemedyOfAnUnreadyServiceFitsItsFailure(t *testing.T) {
 		must.Equal(t, "advice on 2xx for "+c.path, c.path == "/200", strings.Contains(found.Remedy.String(), "FORWARD_HEALTH_STATUS"))
 	}
 }
+
+// Catches: advice for a service that takes only POST, which a search in the database does not allow.
+func TestAServiceWithoutGETPassesWithTheAdvisedStatus(t *testing.T) {
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusMethodNotAllowed)
+	}))
+	defer service.Close()
+
+	check := func(settings ...string) finding {
+		required := []string{"RABBITMQ_URL=amqp://broker", "DEDUP_STORE=memory", "QUEUES=orders", "FORWARD_URL=" + service.URL}
+		cfg := configtest.Load(t, append(required, settings...))
+		return checkService(t.Context(), cfg.Queues[0], Options{})[0]
+	}
+
+	const advised = "FORWARD_HEALTH_STATUS=405"
+	must.Contain(t, check("FORWARD_HEALTH_PATH=/orders").Remedy.String(), advised)
+	must.Equal(t, "level", levelOK, check("FORWARD_HEALTH_PATH=/orders", advised).Level)
+}

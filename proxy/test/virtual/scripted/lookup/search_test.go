@@ -239,7 +239,7 @@ func TestTheWitnessesOfASearch(t *testing.T) {
 		w.Publish("hidden", "undone")
 		time.Sleep(30 * time.Second)
 		app.wantItems("undone", 0)
-		app.wantFault(r, "the next success ends this")
+		app.wantFault(r, "this ends with the next success")
 
 		w.Publish("next")
 		time.Sleep(15 * time.Second)
