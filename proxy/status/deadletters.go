@@ -14,7 +14,7 @@ import (
 const ConditionDeadLetters = "dead-letters"
 
 // DeadLetterRemedy says how to deal with the dead letters of QUEUE.
-const DeadLetterRemedy remedy.Text = "Run `rabbitonce dead-letters QUEUE`, which shows them by cause, with the next step. " +
+const DeadLetterRemedy remedy.Text = "`rabbitonce dead-letters QUEUE` shows them by cause, with the next step. " +
 	"`rabbitonce console` does the same in a browser."
 
 // DeadLettersWait begins the notice of a queue whose dead letters could be counted.

@@ -44,7 +44,7 @@ func TestPrintedCommandsCanBePasted(t *testing.T) {
 		overview = d.RunCommand(settings, "inspect", "--", d.Queue).Out
 		return strings.Contains(overview, "rabbitonce dead-letters"), nil
 	})
-	paste(overview, `(rabbitonce dead-letters .*?) does that`, "2 dead letter(s)")
+	paste(overview, `(rabbitonce dead-letters .*?) shows them`, "2 dead letter(s)")
 	paste(d.RunCommand(settings, "inspect", "--", d.Queue, "b").Out, `details +(.*)`, "broker-rejected")
 	withoutBroker := d.Settings(settings, fixture.Env{"RABBITMQ_URL": d.UnreachableBroker()})
 	paste(d.RunCommand(withoutBroker, "inspect", "--", d.Queue, "b").Out, `search them: (.*)`, "broker-rejected")
