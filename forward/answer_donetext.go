@@ -80,7 +80,6 @@ func hasPlaceholder(text string) bool {
 
 // allowsRedirect reports whether any redirect means done.
 func (c *Config) allowsRedirect() bool {
-
 	for status := http.StatusMultipleChoices; is3xx(status); status++ {
 		if c.OutcomeOf(status) == Done {
 			return true

@@ -32,7 +32,6 @@ func HasContent(status int) bool { return is2xx(status) && status != http.Status
 
 // AllowsContent reports whether any status that means done has content.
 func (c *Config) AllowsContent() bool {
-
 	for status := lowestStatus; is2xx(status); status++ {
 		if HasContent(status) && c.OutcomeOf(status) == Done {
 			return true
