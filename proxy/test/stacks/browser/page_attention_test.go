@@ -76,7 +76,7 @@ func TestPageSetsCommandsAsCode(t *testing.T) {
 
 	var commands []string
 	s.browser.ask(t, `[...document.querySelectorAll(".slowed li > code:only-of-type")].map(e => e.innerText)`, &commands)
-	want := []string{"rabbitonce inspect webshop", "rabbitonce retry-now webshop", "rabbitonce resume webshop --release-brake"}
+	want := []string{"rabbitonce retry-now webshop", "rabbitonce resume webshop --release-brake"}
 	must.Equal(t, "commands, one a line", want, commands)
 
 	var lines []int
