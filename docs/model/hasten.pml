@@ -1,7 +1,7 @@
 /*
  * Retry now, for one message whose attempts fail, are deferred or have unknown outcomes. Two commands run at once, and
- * can be killed at any step. A command's operation can reach the store at any later time. Each attempt is made by a
- * replica that marks its own waits, or by an older one, which passes an earlier mark on.
+ * can be killed at any step. A command's operation can reach the store at any later time. A waiting message carries the
+ * mark of its present wait, or still that of an earlier one, which no rule may rely on.
  *
  * Claim, request and record are one step, because the main model covers them. A wait queue may return the message at
  * any time, since only the record keeps it from being sent.
@@ -147,7 +147,7 @@ inline attempt() {
      state = waiting; parked++;
      if
      :: mark = (IS_OWN_WAIT -> WAIT_ID(life, attempts) : NO_MARK)
-     :: printf("0: is an older replica, and leaves the mark as it is\n")
+     :: printf("0: the message keeps its earlier mark\n")
      fi
   :: !life ->
      printf("0: attempt %d ends in a dead letter, which is redriven\n", attempts);

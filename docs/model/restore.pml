@@ -56,7 +56,7 @@
  *
  * A deleted record can still be written again in these cases:
  *
- *   - It was deleted without a recall: by DEL, or by the previous release's forget, which recalls only successes.
+ *   - It was deleted without a recall, as by DEL.
  *   - Redis loses the replica's line just before a forget, and loses the recall too, before the replica checks in.
  *   - Redis evicts the list while a replica writes its records again, and a whole forget runs in that time.
  *   - A replica freezes just before it writes, until its line has expired.
