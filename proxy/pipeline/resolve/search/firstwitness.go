@@ -25,6 +25,9 @@ const (
 
 	// maxLookPause is how long a look, and so its message, waits for a rate limit before one request.
 	maxLookPause = 3 * time.Second
+
+	// A failed look that has taken longer than slowLook ends the free ones: a search that hangs would hold each message.
+	slowLook = time.Second
 )
 
 // looks rations the searches before requests, and keeps what the latest has shown. It is safe for concurrent use.
@@ -91,6 +94,7 @@ func (r *Resolver) Look(ctx context.Context, request *forward.Request) (isMissin
 		return false
 	}
 
+	began := time.Now()
 	var found bool
 	err = r.inOneSession(ctx, r.search.sentBy(sendLook, sendLook), func(search *Search) (err error) {
 		if err := r.confirmNominee(ctx, search); err != nil || !r.lacksProof() {
@@ -105,8 +109,10 @@ func (r *Resolver) Look(ctx context.Context, request *forward.Request) (isMissin
 	case errors.Is(err, ErrRateLimited):
 		r.looks.note(errLookRefused)
 		return false
+	case err != nil && time.Since(began) > slowLook:
+		r.looks.spendFree()
+		return false
 	case err != nil: // the background test reports a fault
-		r.looks.spendFree() // a search that hangs would hold each message for its timeout
 		return false
 	case !r.lacksProof():
 		return false

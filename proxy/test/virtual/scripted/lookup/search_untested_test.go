@@ -190,6 +190,28 @@ func TestTheSearchBeforeARequestKeepsGoodMessagesWaitingBriefly(t *testing.T) {
 	})
 }
 
+func TestOneFailedSearchDoesNotKeepTheNextSuccessFromTestingIt(t *testing.T) {
+	for _, ordering := range []string{"ORDERING=none", "ORDERING=queue"} {
+		runSearch(t, ordering, func(w *world.World, app *searchApp) {
+			w.Start("first", slices.Concat(searchingByID, []string{ordering})...)
+			time.Sleep(15 * time.Second)
+
+			app.set(searchFaults{replace: func(string) *world.Reply { return &world.Reply{Status: http.StatusInternalServerError} }})
+			w.Publish("early")
+			time.Sleep(time.Second)
+
+			app.set(searchFaults{})
+			w.Publish("good")
+			time.Sleep(time.Second)
+
+			w.Publish("undone")
+			time.Sleep(10 * time.Minute)
+			app.wantItems("undone", 1)
+			w.WantDeadLetters()
+		})
+	}
+}
+
 func TestNothingIsResentBeforeTheSearchHasFoundASuccess(t *testing.T) {
 	runSearch(t, "a wrong search on a new queue repeats nothing", func(w *world.World, app *searchApp) {
 		app.set(searchFaults{empty: true})
