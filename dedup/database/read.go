@@ -1,6 +1,7 @@
 package database
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +27,20 @@ var ErrMisfit = errors.New("a value does not fit its column's type")
 // Read runs a query so that "no rows" can be believed: on a primary, and on PostgreSQL with row security as an error
 // instead of a filter. The query cannot write, and should select the value of placeholder. After ErrMisfit, the connection can
 // be used again.
-func (c *Conn) Read(ctx context.Context, query Select, values map[string]string, placeholder string) (rows [][]string, err error) {
+func (c *Conn) Read(ctx context.Context, query Select, values map[string]string, placeholder string) ([][]string, error) {
+	args := query.Args(values)
+	rows, err := c.read(ctx, query, args, values[placeholder])
+	if c.Dialect != PostgreSQL || !errors.Is(err, ErrMisfit) {
+		return rows, err
+	}
+
+	// A misfit hides every other fault, such as a missing right or a standby. NULL fits any type.
+	nulls := make([]any, len(args))
+	_, fault := c.read(ctx, query, nulls, "")
+	return nil, cmp.Or(fault, err)
+}
+
+func (c *Conn) read(ctx context.Context, query Select, args []any, wanted string) (rows [][]string, err error) {
 	// One statement tests the role too. Its LEFT JOIN has a result even if the query has none.
 	statement := fmt.Sprintf("SELECT %s, found.* FROM (SELECT 1 AS one) AS one "+
 		"LEFT JOIN (SELECT 1 AS rabbitonce_row, q.* FROM (%s) AS q LIMIT %d) AS found ON true", c.ReplicaTest(), query.SQL, maxRows)
@@ -34,9 +48,9 @@ func (c *Conn) Read(ctx context.Context, query Select, values map[string]string,
 	var result [][]string
 	err = c.readOnly(ctx, func() (err error) {
 		if c.Dialect == PostgreSQL {
-			result, err = c.readPostgres(ctx, statement, query.Args(values))
+			result, err = c.readPostgres(ctx, statement, args)
 		} else {
-			result, err = c.readMySQL(ctx, statement, query.Args(values), values[placeholder])
+			result, err = c.readMySQL(ctx, statement, args, wanted)
 		}
 		return err
 	})

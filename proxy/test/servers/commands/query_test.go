@@ -153,9 +153,11 @@ func TestAQueryMayHavePlaceholdersOfSeveralTypes(t *testing.T) {
 	t.Parallel()
 	s := newSQLShop(t, testkit.PostgreSQL, byInteger+" AND day = {json:/day}")
 	s.exec("ALTER TABLE orders ADD day date DEFAULT '2027-01-10'")
-	s.grant()
 
 	idInBody := fixture.Env{"DEDUP_ID_FROM": "json:/n"}
+	s.WantCheck(idInBody, 1, [][]string{{"FAIL", "permission denied"}})
+
+	s.grant()
 	s.WantCheck(idInBody, 0, [][]string{{"ok", "work at once"}}, "--dry-request", `{"n":17,"day":"2027-01-10"}`)
 	s.WantCheck(idInBody, 1, [][]string{{"FAIL", "does not fit"}}, "--dry-request", `{"n":18,"day":"soon"}`)
 }
