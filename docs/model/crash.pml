@@ -36,7 +36,7 @@
  *     or, without a counter, once the replica has stopped checking in.
  *   - A replica hands unsent deliveries back as copies, which have no flag, whenever the flag could be doubted: while
  *     Redis is away or a dead replica is listed, and without an append-only file. It requeues those that are ordered or
- *     can expire, because a copy keeps neither position nor expiry.
+ *     can expire, because a copy keeps neither position nor expiry, and those whose repeat no record would hold back.
  *   - A stopping replica tries for 15 seconds to leave.
  *
  * Not modelled: a replica doubts at most as many deliveries as the dead senders held, and unlists those senders after
