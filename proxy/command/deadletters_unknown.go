@@ -38,7 +38,7 @@ func (c *deadLetterCall) printHowToDecide(listed deadletters.Tally) {
 func (c *deadLetterCall) toDo(detail deadletters.Detail) string {
 	name := detail.Name.String()
 	switch {
-	case !mayBeDone(detail):
+	case !c.mayBeDone(detail):
 		return ""
 	case detail.NotFound && c.queue.Searches():
 		return failure.RetryIfNotFound + "\nTo retry: " + c.commandFor("retry", name)
@@ -62,8 +62,8 @@ func (c *deadLetterCall) actionForFinishedWork() string {
 }
 
 // mayBeDone reports whether the work of a dead letter may be done, or may yet be.
-func mayBeDone(detail deadletters.Detail) bool {
-	if detail.Reason == dedup.ReasonUnknownOutcome.String() {
+func (c *deadLetterCall) mayBeDone(detail deadletters.Detail) bool {
+	if detail.Reason == dedup.ReasonUnknownOutcome.String() || c.queue.DoubtsRejection(detail.Reason, detail.Status) {
 		return true
 	}
 

@@ -141,13 +141,15 @@ func (c *deadLetterCall) nextStep(dead deadletters.Summary, records []inspect.Re
 			". If the store has lost records, or this ID was forgotten, check in the service first"
 	}
 
+	if dead.Reason == dedup.ReasonUnknownOutcome.String() || c.queue.DoubtsRejection(dead.Reason, dead.Status) {
+		return failure.CheckTheService + ". If so, run " + command(c.actionForFinishedWork()) + ". If not, run " + command("retry")
+	}
+
 	switch dead.Reason {
 	case dedup.ReasonRejected.String():
 		return "fix the service and run " + command("retry") + ", or correct the message with " + command("edit")
 	case dedup.ReasonMissingID.String():
 		return "DEDUP_ID_FROM finds its ID now: run " + command("retry")
-	case dedup.ReasonUnknownOutcome.String():
-		return failure.CheckTheService + ". If so, run " + command(c.actionForFinishedWork()) + ". If not, run " + command("retry")
 	default: // without a record, an unknown outcome cannot be ruled out
 		return failure.CheckTheService + ". If so, run " + command("discard") + ". If not, fix the cause and run " + command("retry")
 	}

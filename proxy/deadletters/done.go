@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"rabbitonce/dedup"
 	"rabbitonce/dedup/id"
+	"rabbitonce/forward"
 	"rabbitonce/proxy/broker/republish"
 	"rabbitonce/proxy/deadletters/letter"
 	"rabbitonce/proxy/deadletters/reader"
@@ -99,7 +101,8 @@ func (q *Queue) checkCanBeDone(dead republish.DeadLetter, stored recordLookup) e
 	}
 
 	// An unknown outcome leaves a record. Without it, the success may go to a place where the process does not look.
-	expectsRecord := hadRecord(dead) && !letter.IsOlderThan(dead, q.settings.Dedup.Retention)
+	leftRecord := hadRecord(dead) && !q.DoubtsRejection(dead.Reason, letter.Status(dead))
+	expectsRecord := leftRecord && !letter.IsOlderThan(dead, q.settings.Dedup.Retention)
 	if expectsRecord && !stored.Found && !stored.mayBeLost {
 		return refusef(missingRecordRefusal)
 	}
@@ -111,6 +114,7 @@ func (q *Queue) checkCanBeDone(dead republish.DeadLetter, stored recordLookup) e
 func (q *Queue) checkMayHaveSucceeded(dead republish.DeadLetter, stored recordLookup) error {
 	recordIsOfOther := stored.Found && !stored.belongsTo(letter.Original(dead))
 	mayHaveSucceeded := letter.HasReason(dead, dedup.ReasonUnknownOutcome) ||
+		q.DoubtsRejection(dead.Reason, letter.Status(dead)) ||
 		stored.everUnknown() ||
 		stored.hasState(dedup.StateDone)
 
@@ -131,4 +135,11 @@ func (q *Queue) checkMayHaveSucceeded(dead republish.DeadLetter, stored recordLo
 	default:
 		return nil
 	}
+}
+
+// DoubtsRejection reports whether a dead letter was rejected for a 406, which the present settings take for an unknown
+// outcome. Releases up to 0.13.0 have stored such dead letters, and kept no record of them.
+func (q *Queue) DoubtsRejection(reason string, status int) bool {
+	isRejected406 := reason == dedup.ReasonRejected.String() && status == http.StatusNotAcceptable
+	return isRejected406 && q.settings.Forward.OutcomeOf(status) == forward.Unknown
 }

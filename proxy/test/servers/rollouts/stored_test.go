@@ -16,6 +16,24 @@ func TestThePreviousReleaseLeavesWorkThatIsFinished(t *testing.T) {
 	finishWorkOf(t, testkit.ReleasedCommit)
 }
 
+func TestWorkThatThePreviousReleaseRejectedFor406IsMarkedAsDone(t *testing.T) {
+	t.Parallel()
+	withoutInbox := fixture.Env{"FORWARD_ON_UNKNOWN": "deadletter"}
+
+	d := fixture.NewDeployment(t, fixture.ForPrefix("saved", testkit.Action{Status: http.StatusNotAcceptable}))
+	r := d.StartBinary(fixture.BuildCommit(t, testkit.ReleasedCommit), withoutInbox)
+	r.WarmUp()
+	d.Publish("saved")
+	r.WaitMetric(`rabbitonce_dead_letters_total{queue="{queue}",reason="rejected"}`, 1)
+	r.Terminate()
+
+	r = d.StartBinary(fixture.Shared.Binary, withoutInbox)
+	d.RunDeadLetters("done", "--status", "406", "--yes")
+	d.Publish("saved")
+	r.WaitMetric(`rabbitonce_deliveries_total{outcome="duplicate",queue="{queue}"}`, 1)
+	d.NoDeadLetters()
+}
+
 func TestOldReleasesLeaveWorkThatIsFinished(t *testing.T) {
 	t.Parallel()
 	for _, commit := range fixture.OldReleases() {
