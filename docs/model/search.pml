@@ -7,8 +7,9 @@
  *
  * The rules, each with the variant that removes it:
  *
- *   - What a search by ID finds counts only once it has missed another message before its request, and found it after.
+ *   - What a search by ID finds counts only once it has missed another success before its request, and found it after.
  *     NO_LOOK (no_loss): any success is a witness. An order's row acknowledges a payment that never arrived.
+ *     ANY_ANSWER (no_loss): an unknown outcome will do too. One outage hides the order's row, and fails the request.
  *   - An empty search never resends a slow request.
  *     RESENDS_SLOW (once_only): both requests wait for one lock.
  *   - The record of a slow request is dead at once.
@@ -164,7 +165,11 @@ init {
 end:
   do
   :: atomic { !nominee && MAY_NOMINATE -> printf("service: another message succeeds\n"); nominee = 1 }
-  :: atomic { nominee && !tested && search != finds_nothing -> printf("service: the search finds that success\n"); tested = 1 }
+#ifdef ANY_ANSWER
+  :: atomic { !nominee && search == finds_older_item ->
+       printf("service: in an outage, the search misses another message, whose outcome is unknown\n"); nominee = 1 }
+#endif
+  :: atomic { nominee && !tested && search != finds_nothing -> printf("service: the search finds that message\n"); tested = 1 }
   :: atomic { running > 0 -> printf("service: a slow request commits\n"); running--; book() }
   :: atomic { running > 0 -> printf("service: a slow request is rolled back\n"); running-- }
   :: atomic { redrives > 0 && letter != 0 && MAY_RETRY && step[0] == ended -> retry_to(0) }

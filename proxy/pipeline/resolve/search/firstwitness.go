@@ -15,6 +15,9 @@ import (
 // witness must be a success that it has missed before the request, and found afterwards. Between the two, that success is
 // the nominee. A mark cannot be older than its message, and needs no such proof.
 //
+// An unknown outcome cannot take the place of that success. An outage of the service's database can hide an older item and
+// fail the request at once. When it ends, the item seems to have come with the request.
+//
 // A request is sent whatever the look before it finds, and skipping a look only delays the first witness. So a search
 // that keeps failing the proof gets few looks, and hardly slows the queue.
 const (

@@ -90,6 +90,22 @@ func TestAnItemThatIsOlderThanItsMessageAcknowledgesNothing(t *testing.T) {
 		w.WantQueue(world.Queue, 0, 1)
 	})
 
+	runSearch(t, "nor does an outage that hides the item and fails the request", func(w *world.World, app *searchApp) {
+		app.set(olderItems)
+		r := app.startWithWitness(searchingByID...)
+
+		noDatabase := world.Reply{Body: "Connection failed"}
+		app.set(searchFaults{replace: func(string) *world.Reply { return &noDatabase }})
+		w.Script("paid", noDatabase)
+		w.Publish("paid")
+		time.Sleep(time.Second)
+
+		app.set(olderItems)
+		time.Sleep(time.Minute)
+		w.WantQueue(world.Queue, 0, 1)
+		app.wantNotice(r, untestedSearch)
+	})
+
 	runSearch(t, "nor does one empty answer before a request", func(w *world.World, app *searchApp) {
 		hasBlinked := false
 		app.set(searchFaults{replace: func(query string) *world.Reply {
