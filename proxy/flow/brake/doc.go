@@ -34,6 +34,9 @@
 //   - A good message has failed three times, and no other succeeds. Its last attempt waits with all other held retries.
 //   - A quiet queue has only bad messages. That looks like a broken service, so only one retry is sent after each pause.
 //     Eight bad messages then need over 40 minutes to become dead letters, instead of 13.
+//   - A run of successes look like errors, as "Event type not handled" does. Only further requests could tell that from
+//     an outage that answers "Connection failed", and each would make a dead letter. Resending them under the policy retry
+//     would repeat finished work wherever no inbox covers it.
 //
 // # Letting go
 //
