@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"sync"
+
+	"rabbitonce/proxy/wait"
 )
 
 // CountQueue counts ready messages and consumers. RabbitMQ up to 4.2 requires no permission for this, and later
@@ -86,7 +88,7 @@ func (b *Broker) CountQueues(ctx context.Context, queues []string) QueueCounts {
 // overlap share one question to the broker, so a broker that does not answer ties up only one channel.
 func (c *Consumer) Count(ctx context.Context) (ready, consumers int, err error) {
 	c.counting.mu.Lock()
-	if c.counting.latest == nil || c.counting.latest.isDone() {
+	if c.counting.latest == nil || wait.IsClosed(c.counting.latest.done) {
 		c.counting.latest = startCount(c.conn, c.queue)
 	}
 	count := c.counting.latest
@@ -123,15 +125,6 @@ func startCount(conn *Connection, queue string) *pendingCount {
 		count.ready, count.consumers, count.err = CountQueue(conn, queue, AccessRead)
 	}()
 	return count
-}
-
-func (p *pendingCount) isDone() bool {
-	select {
-	case <-p.done:
-		return true
-	default:
-		return false
-	}
 }
 
 func (p *pendingCount) await(ctx context.Context) (ready, consumers int, err error) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker/wire"
+	"rabbitonce/proxy/wait"
 )
 
 // batchTimeout ends a batch that does not fill: messages may have expired, or gone to another client.
@@ -159,12 +160,10 @@ func (s *Source) endBatch() error {
 func (s *Source) deferAck(tag uint64) error {
 	s.batch.deferredAcks = append(s.batch.deferredAcks, tag)
 
-	select {
-	case <-s.batch.cancelled:
+	if wait.IsClosed(s.batch.cancelled) {
 		return s.sendDeferredAcks(s.batch)
-	default:
-		return nil
 	}
+	return nil
 }
 
 // sendDeferredAcks is called once for each batch, after its consumer has ended.

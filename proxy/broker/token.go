@@ -104,10 +104,7 @@ func awaitRenewalEnd(conn *Connection, deadline time.Time) {
 		return
 	}
 
-	select {
-	case <-ended.(chan struct{}):
-	case <-time.After(time.Until(deadline)):
-	}
+	wait.AtMost(time.Until(deadline), ended.(chan struct{}))
 }
 
 // run renews the token until the connection ends.

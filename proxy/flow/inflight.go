@@ -1,6 +1,10 @@
 package flow
 
-import "sync"
+import (
+	"sync"
+
+	"rabbitonce/proxy/wait"
+)
 
 // InFlight counts the work that a pause waits for. Unlike a sync.WaitGroup, it may be incremented while a wait returns.
 type InFlight struct {
@@ -30,7 +34,7 @@ func (f *InFlight) Leave() {
 }
 
 // Busy reports whether the counter is above zero.
-func (f *InFlight) Busy() bool { return !isClosed(f.Empty()) }
+func (f *InFlight) Busy() bool { return !wait.IsClosed(f.Empty()) }
 
 // Empty returns a channel that is closed once the counter is zero.
 func (f *InFlight) Empty() <-chan struct{} {

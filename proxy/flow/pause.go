@@ -10,6 +10,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/status"
+	"rabbitonce/proxy/wait"
 )
 
 var (
@@ -79,7 +80,7 @@ func (p *Pause) End(reasons ...status.PauseReason) (ended []status.PauseReason) 
 	}
 
 	close(p.resumed)
-	if !p.stopped && isClosed(p.drained) { // a stopped queue stays drained
+	if !p.stopped && wait.IsClosed(p.drained) { // a stopped queue stays drained
 		p.drained = make(chan struct{}) // the next pause has to drain again
 	}
 	return ended
@@ -160,7 +161,7 @@ func (p *Pause) WaitDrained(ctx context.Context) error {
 	drained := p.drained
 	p.mu.Unlock()
 
-	if isClosed(drained) { // checked first, because select chooses at random among ready cases
+	if wait.IsClosed(drained) { // checked first, because select chooses at random among ready cases
 		return nil
 	}
 

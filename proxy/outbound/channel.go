@@ -8,6 +8,7 @@ import (
 
 	"rabbitonce/proxy/broker"
 	"rabbitonce/proxy/broker/publish"
+	"rabbitonce/proxy/wait"
 )
 
 const (
@@ -257,10 +258,7 @@ func (c *channel) allowLastConfirms() {
 		return
 	}
 
-	select {
-	case <-c.closed:
-	case <-time.After(c.conn.timeout):
-	}
+	wait.AtMost(c.conn.timeout, c.closed)
 }
 
 // retire stops taking requests. Those that wait for this channel get result, and later ones get a new channel.

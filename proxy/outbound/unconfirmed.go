@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/wait"
 )
 
 // sentMessage awaits its confirm. It does not keep the body, because it can outlive its request.
@@ -19,16 +20,6 @@ type sentMessage struct {
 	directReply   bool
 	returned      bool // the broker has certainly returned this message
 	maybeReturned bool // the broker has returned this message, or another with the same key and ID
-}
-
-// isAnswered reports whether the message's confirm has arrived.
-func (m *sentMessage) isAnswered() bool {
-	select {
-	case <-m.answered:
-		return true
-	default:
-		return false
-	}
 }
 
 // verdict returns the result of a confirmed message, which is nil for success. An ack alone is not enough, because the
@@ -124,7 +115,7 @@ func (u *unconfirmed) markReturned(key, id string) {
 
 	var matches []*sentMessage
 	for _, message := range u.messages {
-		if message.isAnswered() {
+		if wait.IsClosed(message.answered) {
 			continue // a return precedes its confirm, so this return belongs to a later message
 		}
 

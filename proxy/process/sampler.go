@@ -108,10 +108,7 @@ func (s *sampler) refresh() {
 		return
 	}
 
-	select {
-	case <-served:
-	case <-time.After(depthWait):
-	}
+	wait.AtMost(depthWait, served)
 }
 
 // depth returns the depth of a queue, or nil if no recent reading has it.

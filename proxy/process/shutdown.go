@@ -9,6 +9,7 @@ import (
 	"rabbitonce/dedup"
 	"rabbitonce/proxy/pipeline"
 	"rabbitonce/proxy/pipeline/message"
+	"rabbitonce/proxy/wait"
 )
 
 // How the process ends:
@@ -170,10 +171,5 @@ func waitAtMost(group *sync.WaitGroup, limit time.Duration) bool {
 		group.Wait()
 	}()
 
-	select {
-	case <-done:
-		return true
-	case <-time.After(limit):
-		return false
-	}
+	return wait.AtMost(limit, done)
 }

@@ -15,6 +15,26 @@ func For(ctx context.Context, signal <-chan struct{}) error {
 	}
 }
 
+// AtMost waits until signal is closed, and reports whether that happened within limit.
+func AtMost(limit time.Duration, signal <-chan struct{}) bool {
+	select {
+	case <-signal:
+		return true
+	case <-time.After(limit):
+		return false
+	}
+}
+
+// IsClosed reports, without blocking, whether signal has been closed.
+func IsClosed(signal <-chan struct{}) bool {
+	select {
+	case <-signal:
+		return true
+	default:
+		return false
+	}
+}
+
 // Semaphore is a counting semaphore whose waiters can give up. The channel's capacity is the number of tokens.
 type Semaphore chan struct{}
 

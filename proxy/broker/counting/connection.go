@@ -108,12 +108,7 @@ func (q *question) await(ctx context.Context) bool {
 	}
 
 	// Check again, because select chooses at random if both have ended.
-	select {
-	case <-q.ended:
-		return true
-	default:
-		return false
-	}
+	return wait.IsClosed(q.ended)
 }
 
 // isRefusal reports whether the broker has closed only the channel, as it does if a queue is missing or forbidden.

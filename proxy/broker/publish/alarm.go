@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/wait"
 )
 
 // The broker announces a memory or disk alarm only on a connection that publishes. Dial subscribes to these notices,
@@ -90,9 +91,7 @@ func (a *Alarm) TimeOut(timeout time.Duration, done <-chan struct{}, timedOut ch
 	remaining := timeout
 
 	for remaining > 0 {
-		select {
-		case <-time.After(remaining):
-		case <-done:
+		if wait.AtMost(remaining, done) {
 			return
 		}
 

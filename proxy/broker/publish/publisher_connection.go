@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rabbitonce/proxy/broker"
+	"rabbitonce/proxy/wait"
 )
 
 // SettlingTime is how long a dead-letter or wait queue must have been known before the first publish to it. A RabbitMQ
@@ -104,10 +105,8 @@ func (c *connection) timeOut(done <-chan struct{}, timedOut chan struct{}) {
 
 	c.alarm.TimeOut(confirmTimeout, done, timedOut)
 
-	select {
-	case <-timedOut:
+	if wait.IsClosed(timedOut) {
 		c.watchdog.NoteMissingConfirm() // again, in case the confirm of another message has cleared the suspicion
-	default:
 	}
 }
 

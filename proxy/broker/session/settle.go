@@ -1,6 +1,10 @@
 package session
 
-import "runtime"
+import (
+	"runtime"
+
+	"rabbitonce/proxy/wait"
+)
 
 // Action is how a delivery is settled.
 type Action uint8
@@ -66,12 +70,7 @@ func (s *Session) settleNow(tag uint64, action Action) bool {
 	}
 
 	// Check again, because select chooses at random if both channels are closed.
-	select {
-	case <-sent:
-		return true
-	default:
-		return false
-	}
+	return wait.IsClosed(sent)
 }
 
 // settleAll applies the given settlement and all that wait in Settled. Then it acks the finished deliveries, unless the

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"rabbitonce/proxy/wait"
 )
 
 // alertTimeout is how long a failed write waits for the reader to receive an alert.
@@ -52,24 +54,17 @@ func (c *AlertConn) Write(p []byte) (int, error) {
 		return n, err
 	}
 
-	select {
-	case <-c.readDone:
-		if alert := c.Alert(); alert != nil {
-			return n, alert
-		}
-	case <-time.After(alertTimeout):
+	wait.AtMost(alertTimeout, c.readDone)
+	if alert := c.Alert(); alert != nil {
+		return n, alert
 	}
 	return n, err
 }
 
 // Alert returns the alert that ended reading, or nil. It does not block.
 func (c *AlertConn) Alert() error {
-	select {
-	case <-c.readDone:
-		if IsAlert(c.readErr) {
-			return c.readErr
-		}
-	default:
+	if wait.IsClosed(c.readDone) && IsAlert(c.readErr) {
+		return c.readErr
 	}
 	return nil
 }

@@ -228,14 +228,7 @@ func (s *service) inBackground(send func()) inFlight {
 	return request
 }
 
-func (request inFlight) endsWithin(limit time.Duration) bool {
-	select {
-	case <-request:
-		return true
-	case <-time.After(limit):
-		return false
-	}
-}
+func (request inFlight) endsWithin(limit time.Duration) bool { return wait.AtMost(limit, request) }
 
 func awaitAll(requests []inFlight) {
 	for _, request := range requests {
@@ -245,10 +238,8 @@ func awaitAll(requests []inFlight) {
 
 func countEnded(requests []inFlight) (ended int) {
 	for _, request := range requests {
-		select {
-		case <-request:
+		if wait.IsClosed(request) {
 			ended++
-		default:
 		}
 	}
 	return ended

@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"rabbitonce/proxy/wait"
 )
 
 const (
@@ -84,10 +86,7 @@ func (b *Buffer) awaitDrained(limit time.Duration) {
 		return
 	}
 
-	select {
-	case <-drained:
-	case <-time.After(limit):
-	}
+	wait.AtMost(limit, drained)
 }
 
 // drain writes lines until none is left. Each has a write of its own, so that other writers to a pipe do not split it.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rabbitonce/dedup/database"
+	"rabbitonce/proxy/wait"
 )
 
 const (
@@ -79,13 +80,8 @@ func openLocks(ctx context.Context, config database.Config, statements lockState
 }
 
 func (l *locks) keepAlive(ctx context.Context) {
-	for {
-		select {
-		case <-l.stop:
-			return
-		case <-time.After(heartbeatInterval):
-			_ = l.check(ctx) // the next use of the session fails too
-		}
+	for !wait.AtMost(heartbeatInterval, l.stop) {
+		_ = l.check(ctx) //nolint:errcheck // the next use of the session fails too
 	}
 }
 
