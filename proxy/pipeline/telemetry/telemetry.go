@@ -58,10 +58,6 @@ type Telemetry struct {
 
 	lastRepeatAfterTakeover atomic.Pointer[time.Time]
 	slowResend              atomic.Pointer[status.SlowResend]
-
-	// These warnings are logged only once.
-	warnOf202   atomic.Bool // set with long work, until the warning is logged
-	warnOfRebus atomic.Bool // set unless the ID tells deferrals apart, until the warning is logged
 }
 
 // New returns the telemetry of a queue, and creates its series. nextAttempt returns when a retry with a given due
@@ -70,7 +66,7 @@ func New(
 	cfg *config.Queue, log *slog.Logger, warnings *warning.Board, vectors *Vectors, symptoms *symptom.Queue,
 	nextAttempt func(due time.Time) time.Time,
 ) *Telemetry {
-	t := &Telemetry{
+	return &Telemetry{
 		cfg:         cfg,
 		log:         log,
 		metrics:     newQueueMetrics(vectors, cfg.Name, cfg.Forward.LongWork()),
@@ -82,19 +78,14 @@ func New(
 			cfg: &cfg.Dedup,
 		},
 	}
-
-	// Arm the warnings that are logged once. Rebus reuses the ID of a deferred message, which therefore looks like a
-	// duplicate unless the ID includes the count of deferrals.
-	idIncludesDeferrals := strings.Contains(cfg.Dedup.IDFrom.String(), rebusDeferrals)
-	t.warnOfRebus.Store(!idIncludesDeferrals)
-	t.warnOf202.Store(cfg.Forward.LongWork())
-	return t
 }
 
 // Posted logs the outcome of a request. next names the step that follows.
 func (t *Telemetry) Posted(m *message.Message, attempt int, res forward.Result, next string) {
-	if res.Status == http.StatusAccepted && res.Outcome == forward.Done {
-		t.warnOnceOf202(m)
+	if res.Status == http.StatusAccepted && res.Outcome == forward.Done && t.cfg.Forward.LongWork() {
+		t.warnings.Warn("a 202 counted as done, not as a job",
+			"id", m.LogID(),
+			"hint", "if the work continues after the answer, send Delivery-Action: accepted, or set FORWARD_STATUS_ACCEPTED=202")
 	}
 
 	level := slog.LevelDebug
@@ -115,16 +106,6 @@ func (t *Telemetry) Posted(m *message.Message, attempt int, res forward.Result, 
 		"attempt", attempt,
 		"next", next,
 		"error", output.ErrText(res.Err))
-}
-
-// warnOnceOf202 warns, in a queue with long work, that a 202 response has finished a message and started no job.
-func (t *Telemetry) warnOnceOf202(m *message.Message) {
-	shouldWarn := t.warnOf202.Swap(false)
-	if shouldWarn {
-		t.warnings.Warn("a 202 counted as done, not as a job",
-			"id", m.LogID(),
-			"hint", "if the work continues after the answer, send Delivery-Action: accepted, or set FORWARD_STATUS_ACCEPTED=202")
-	}
 }
 
 // JobEnded logs and counts the outcome of a job.
@@ -156,11 +137,8 @@ func (t *Telemetry) Settled(m *message.Message, outcome message.Outcome) {
 		t.metrics.endToEnd.Observe(time.Since(m.Received).Seconds())
 		t.logFirstSuccess()
 	}
-	skippedRebusDeferral := outcome == message.Duplicate && m.Headers[rebusDeferrals] != nil
-	if skippedRebusDeferral {
-		t.warnOnceOfRebus(m)
-	}
 	if outcome == message.Duplicate {
+		t.warnOfSkippedDeferral(m)
 		t.warnOfSkippedCall(m)
 		t.noteSkippedEmptyBody(m)
 	}
@@ -183,10 +161,11 @@ func (t *Telemetry) logFirstSuccess() {
 	})
 }
 
-// warnOnceOfRebus warns that a message which the Rebus library sent back for later was taken for a duplicate.
-func (t *Telemetry) warnOnceOfRebus(m *message.Message) {
-	shouldWarn := t.warnOfRebus.Swap(false)
-	if shouldWarn {
+// warnOfSkippedDeferral warns if a duplicate is a message that the Rebus library has sent back for later. Rebus reuses
+// its ID, so it looks like a duplicate unless the ID includes the count of deferrals.
+func (t *Telemetry) warnOfSkippedDeferral(m *message.Message) {
+	wasDeferred := m.Headers[rebusDeferrals] != nil
+	if wasDeferred && !strings.Contains(t.cfg.Dedup.IDFrom.String(), rebusDeferrals) {
 		t.warnings.Warn("a message that Rebus deferred was skipped as a duplicate: it keeps its ID",
 			"id", m.LogID(),
 			"hint", "to process such messages, wait until the queue is empty and set DEDUP_ID_FROM=message-id+header:"+
