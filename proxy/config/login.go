@@ -2,7 +2,6 @@ package config
 
 import (
 	"errors"
-	"regexp"
 
 	"rabbitonce/dedup/secure"
 	"rabbitonce/forward"
@@ -28,25 +27,23 @@ type templateSource struct {
 	template forward.BodyTemplate // nil if the setting is unset
 }
 
-var templatePrefix = regexp.MustCompile(`^(form:|xml:|json:\s*[{\[]|jq(-form|-xml)?:)`)
-
 // EnvDecode implements envconfig's decoder.
 func (t *templateSource) EnvDecode(text string) error {
 	*t = templateSource{}
 	if text == "" {
 		return nil
 	}
-	if !templatePrefix.MatchString(text) {
+	if !namesFormat(text) {
 		return errors.New("the value lacks its format: begin it with form:, xml:, json:{, json:[, jq:, jq-form: or jq-xml:, " +
 			`as in json:{"name":"value"}`)
 	}
 
-	var body BodySource
-	if err := body.decodeTemplate(text); err != nil {
+	parsed, err := parseTemplate(text)
+	if err != nil {
 		return err
 	}
 
-	*t = templateSource{text: text, template: body.template}
+	*t = templateSource{text: text, template: parsed}
 	return nil
 }
 

@@ -28,9 +28,7 @@ func (l *Ladder) EnvDecode(value string) error {
 // Step returns the pause after an attempt, counted from 1. Attempts beyond the list get the last pause.
 func (l Ladder) Step(attempt int) time.Duration {
 	attempt = max(attempt, 1)
-	if attempt > len(l) {
-		return l[len(l)-1]
-	}
+	attempt = min(attempt, len(l))
 	return l[attempt-1]
 }
 
