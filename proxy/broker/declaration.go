@@ -155,12 +155,7 @@ var (
 // ParseDifference parses the broker's refusal of a declaration. It reports false for any other error, and if the broker
 // truncated the text, as with a long queue name.
 func ParseDifference(err error) (Difference, bool) {
-	reply, ok := errors.AsType[*AMQPError](err)
-	if !ok || reply.Code != PreconditionFailed {
-		return Difference{}, false
-	}
-
-	match := inequivalent.FindStringSubmatch(reply.Reason)
+	match := inequivalent.FindStringSubmatch(FailedPrecondition(err))
 	if match == nil {
 		return Difference{}, false
 	}
@@ -175,12 +170,7 @@ func ParseDifference(err error) (Difference, bool) {
 // differingProperty returns the name in the broker's refusal of a declaration, even in a cut one. It is "" for any other
 // error.
 func differingProperty(err error) string {
-	reply, ok := errors.AsType[*AMQPError](err)
-	if !ok || reply.Code != PreconditionFailed {
-		return ""
-	}
-
-	match := propertyName.FindStringSubmatch(reply.Reason)
+	match := propertyName.FindStringSubmatch(FailedPrecondition(err))
 	if match == nil {
 		return ""
 	}
@@ -189,8 +179,7 @@ func differingProperty(err error) string {
 
 // isTruncatedRefusal reports whether err is a refusal of a declaration whose end the broker has replaced by three dots.
 func isTruncatedRefusal(err error) bool {
-	reply, ok := errors.AsType[*AMQPError](err)
-	return ok && strings.HasSuffix(reply.Reason, "...") && differingProperty(err) != ""
+	return strings.HasSuffix(FailedPrecondition(err), "...") && differingProperty(err) != ""
 }
 
 // parseValue parses a value as the broker prints it: "'true'", "the value '5' of type 'long'", or "none" for nil.

@@ -13,6 +13,7 @@ const (
 	NotFound           = amqp.NotFound
 	AccessRefused      = amqp.AccessRefused
 	PreconditionFailed = amqp.PreconditionFailed
+	InternalError      = amqp.InternalError // a failure in the broker, which closes the connection
 )
 
 var (
@@ -102,7 +103,7 @@ func ExplainOn(needed Access, err error) error {
 		explained.Refused = parseRefusal(reply.Reason, needed)
 		explained.hint = explained.Refused.Remedy()
 	}
-	if explained.reason == endConnectionClosed && reply.Code == amqp.InternalError {
+	if explained.reason == endConnectionClosed && reply.Code == InternalError {
 		explained.hint = internalErrorHint
 	}
 	return explained
@@ -115,6 +116,15 @@ const internalErrorHint = "this is a fault of the broker, whose log has the caus
 func HasCode(err error, code int) bool {
 	reply, ok := errors.AsType[*AMQPError](err)
 	return ok && reply.Code == code
+}
+
+// FailedPrecondition returns the text of an AMQP reply with that code, or "" for any other error.
+func FailedPrecondition(err error) string {
+	reply, ok := errors.AsType[*AMQPError](err)
+	if !ok || reply.Code != PreconditionFailed {
+		return ""
+	}
+	return reply.Reason
 }
 
 // replyReason classifies a reply. One code covers many reasons, so it also matches the texts of RabbitMQ 3.10 to 4.3

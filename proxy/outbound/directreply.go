@@ -10,11 +10,7 @@ import (
 	"rabbitonce/proxy/config"
 )
 
-const (
-	directReplyPrefix = "amq.rabbitmq.reply-to."
-	// internalError is AMQP's reply code for a crash in the broker, which closes the connection.
-	internalError = 541
-)
+const directReplyPrefix = "amq.rabbitmq.reply-to."
 
 // IsDirectReply reports whether m goes to a requester's channel instead of a queue
 // (https://www.rabbitmq.com/docs/direct-reply-to).
@@ -83,7 +79,7 @@ func isUnknownAddress(err error) bool {
 		return false
 	}
 	// RabbitMQ 3.10 answers a malformed address with an internal error.
-	return reply.Code == broker.NotFound || reply.Code == internalError
+	return reply.Code == broker.NotFound || reply.Code == broker.InternalError
 }
 
 // declarePassively fails if no requester waits at the address. It keeps its channel, so that it takes one round trip.

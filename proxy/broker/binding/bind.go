@@ -8,9 +8,6 @@ import (
 	"rabbitonce/proxy/config"
 )
 
-// internalError is AMQP's reply code for a failure in the broker, which closes the connection.
-const internalError = 541
-
 // bind adds one binding. It has a channel of its own, which a refusal closes.
 func bind(conn *broker.Connection, queue string, binding config.Binding) error {
 	const noWait = false
@@ -27,7 +24,7 @@ func explain(err error) error {
 		return nil
 	case IsExchangeMissing(err):
 		return fmt.Errorf("broker said: %w; declare the exchange, or correct RABBITMQ_BIND", err)
-	case broker.HasCode(err, internalError):
+	case broker.HasCode(err, broker.InternalError):
 		return fmt.Errorf("broker said: %w; check that a majority of its nodes is running", err)
 	case strings.Contains(err.Error(), "access to topic '"):
 		return fmt.Errorf("broker said: %w; allow this key in the read pattern of the user's topic permission "+

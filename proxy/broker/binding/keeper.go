@@ -165,7 +165,7 @@ func (k *Keeper) bindOn(ctx context.Context, via *link, all bool) roundEnd {
 		}
 
 		err := k.awaitBind(ctx, via, binding)
-		if broker.HasCode(err, internalError) { // the binding has closed the connection
+		if broker.HasCode(err, broker.InternalError) { // the binding has closed the connection
 			k.failures[i] = err
 			break
 		}

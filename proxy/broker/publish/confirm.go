@@ -130,17 +130,14 @@ func (c *confirmChannel) endCause() error {
 
 // publishError adds a remedy if the broker refused the size of a message or the arguments of its queue.
 func publishError(err error, size int) error {
-	reply, ok := errors.AsType[*broker.AMQPError](err)
-	if !ok || reply.Code != broker.PreconditionFailed {
-		return err
-	}
+	reason := broker.FailedPrecondition(err)
 
 	switch {
-	case strings.Contains(reply.Reason, "larger than") && strings.Contains(reply.Reason, "max size"):
+	case strings.Contains(reason, "larger than") && strings.Contains(reason, "max size"):
 		return fmt.Errorf("%w: it has %d bytes; raise max_message_size in the broker's configuration, "+
-			"or move the message elsewhere (the broker said: %s)", ErrTooLarge, size, reply.Reason)
-	case strings.Contains(reply.Reason, "inequivalent arg"):
-		return fmt.Errorf("%w (the broker said: %s)", errInequivalent, reply.Reason)
+			"or move the message elsewhere (the broker said: %s)", ErrTooLarge, size, reason)
+	case strings.Contains(reason, "inequivalent arg"):
+		return fmt.Errorf("%w (the broker said: %s)", errInequivalent, reason)
 	}
 	return err
 }
