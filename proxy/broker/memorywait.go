@@ -9,8 +9,6 @@ import (
 	"rabbitonce/proxy/wait"
 )
 
-// This file is about the process's own memory. For the broker's memory alarm, see publish/alarm.go.
-
 // memoryWaitTimeout is how long a queue waits for free memory before the wait is reported, and before the queue may go
 // on with its other messages.
 const memoryWaitTimeout = 2 * time.Second

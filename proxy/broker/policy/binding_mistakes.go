@@ -80,7 +80,7 @@ func (g *Guard) learnFailedReading() {
 	g.judgeBindingsLocked()
 }
 
-// judgeBindingsLocked updates the BindingMistakes, and logs the new ones.
+// judgeBindingsLocked updates the BindingMistakes.
 func (g *Guard) judgeBindingsLocked() {
 	if g.broker.HasAPI && g.reading == nil && !g.readingFailed { // the first reading may show that the exchange ignores keys
 		return
@@ -94,11 +94,9 @@ func (g *Guard) judgeBindingsLocked() {
 	var found []string
 	for _, wanted := range g.queue.Bind {
 		mistake := findMistake(g.queue, wanted, exchanges[wanted.Exchange].Type)
-		if mistake == nil {
-			continue
+		if mistake != nil {
+			found = append(found, mistake.What+": "+mistake.Remedy)
 		}
-
-		found = append(found, mistake.What+": "+mistake.Remedy)
 	}
 	g.bindingMistakes = found
 }

@@ -5,5 +5,5 @@
 // parts below: [Dial], [Alarm] and [Watchdog].
 //
 // Publishing never shares a connection with consuming. During an alarm, the broker stops reading from a connection that
-// publishes, so the acks on it would be stuck too.
+// publishes, so the acks on it would be stuck too (https://www.rabbitmq.com/docs/connection-blocked).
 package publish

@@ -47,18 +47,15 @@ func (m *mySQL) poll(ctx context.Context) ([][]string, error) {
 	return m.conn.Query(ctx, fmt.Sprintf(format, m.conn.ReplicaTest(), m.names.table()))
 }
 
-// sample selects the columns of [countedRow].
 func (m *mySQL) sample(ctx context.Context) ([][]string, error) {
 	const secondsUntilDue = "timestampdiff(MICROSECOND, now(6), due_at) / 1e6"
 	return m.conn.Query(ctx, m.columns.sampleStatement(m.names.table(), secondsUntilDue, "now(6)"))
 }
 
-// listDue selects the keys of the rows that have been due longest. Among equals, lower keys come first.
 func (m *mySQL) listDue(ctx context.Context, except []int64) ([][]string, error) {
 	return m.conn.Query(ctx, m.listStatement(except, maxListed))
 }
 
-// listUnlocked selects the keys of some due rows that no other transaction has locked.
 func (m *mySQL) listUnlocked(ctx context.Context, except []int64) ([][]string, error) {
 	return m.conn.Query(ctx, m.listStatement(except, maxOffered)+" FOR UPDATE SKIP LOCKED")
 }
@@ -107,7 +104,6 @@ func (m *mySQL) take(ctx context.Context, keys []int64, limit int, lease time.Du
 	return rows, err
 }
 
-// peek selects rows without leasing them.
 func (m *mySQL) peek(ctx context.Context, keys []int64, dueWithin time.Duration, maxContent int) ([]*row, error) {
 	where := fmt.Sprintf("%s AND due_at <= now(6) + INTERVAL %d MICROSECOND", m.hasKeyIn(keys), dueWithin.Microseconds())
 	return m.selectRows(ctx, where, maxContent)
@@ -128,7 +124,6 @@ func (m *mySQL) read(ctx context.Context, r *row) ([][]string, error) {
 	return m.conn.Query(ctx, statement, r.seq, r.version, r.size())
 }
 
-// unlocked selects the keys of those rows that no other transaction has locked.
 func (m *mySQL) unlocked(ctx context.Context, rows []*row) ([][]string, error) {
 	join, args := m.join(rows)
 	return m.conn.Query(ctx, "SELECT o."+m.columns.seq+" FROM "+join+" FOR UPDATE SKIP LOCKED", args...)

@@ -104,7 +104,6 @@ func (p *postgres) exec(ctx context.Context, statement string, args ...any) (cha
 	return changed, err
 }
 
-// poll selects the columns of [pollResult].
 func (p *postgres) poll(ctx context.Context) ([][]string, error) {
 	const format = `SELECT %s, row_security_active($1::text)::int, (min(due_at) <= now())::int,
 		extract(epoch FROM now()) - extract(epoch FROM min(due_at)) FROM %s`
@@ -113,7 +112,6 @@ func (p *postgres) poll(ctx context.Context) ([][]string, error) {
 	return p.query(ctx, statement, p.table)
 }
 
-// sample selects the columns of [countedRow].
 func (p *postgres) sample(ctx context.Context) ([][]string, error) {
 	const secondsUntilDue = "extract(epoch FROM due_at) - extract(epoch FROM now())"
 	return p.query(ctx, p.columns.sampleStatement(p.table, secondsUntilDue, "now()"))
@@ -122,7 +120,6 @@ func (p *postgres) sample(ctx context.Context) ([][]string, error) {
 // postgresIsListed is the condition for a due row whose key, %[1]s, is not in the array $1.
 const postgresIsListed = "due_at <= now() AND %[1]s NOT IN (SELECT unnest($1::bigint[]))"
 
-// listDue selects the keys of the rows that have been due longest. Among equals, lower keys come first.
 func (p *postgres) listDue(ctx context.Context, except []int64) ([][]string, error) {
 	const oldest = "SELECT %[1]s, due_at FROM %[2]s WHERE " + postgresIsListed + " ORDER BY due_at LIMIT %[3]d"
 	const format = "SELECT %[1]s FROM (" + oldest + ") oldest ORDER BY due_at, %[1]s LIMIT %[4]d"
@@ -130,7 +127,6 @@ func (p *postgres) listDue(ctx context.Context, except []int64) ([][]string, err
 	return p.query(ctx, fmt.Sprintf(format, p.columns.seq, p.table, maxSorted, maxListed), except)
 }
 
-// listUnlocked selects the keys of some due rows that no other transaction has locked.
 func (p *postgres) listUnlocked(ctx context.Context, except []int64) ([][]string, error) {
 	const format = "SELECT %[1]s FROM %[2]s WHERE " + postgresIsListed + " ORDER BY due_at LIMIT %[3]d FOR UPDATE SKIP LOCKED"
 
@@ -181,7 +177,6 @@ func (p *postgres) takeStatement() string {
 	return fmt.Sprintf(joinFormat, pick, update, key)
 }
 
-// peek selects rows without leasing them.
 func (p *postgres) peek(ctx context.Context, keys []int64, dueWithin time.Duration, maxContent int) ([]*row, error) {
 	const format = `SELECT %s FROM %s o
 		WHERE %s = ANY ($1::bigint[]) AND (due_at <= now() + $2::bigint * interval '1 millisecond') IS TRUE`
@@ -198,7 +193,6 @@ func (p *postgres) read(ctx context.Context, r *row) ([][]string, error) {
 	return p.query(ctx, statement, r.seq, r.version)
 }
 
-// unlocked selects the keys of those rows that no other transaction has locked.
 func (p *postgres) unlocked(ctx context.Context, rows []*row) ([][]string, error) {
 	const format = "SELECT %[1]s FROM %[2]s WHERE %[1]s = ANY ($1::bigint[]) FOR UPDATE SKIP LOCKED"
 	return p.query(ctx, fmt.Sprintf(format, p.columns.seq, p.table), keysOf(rows))

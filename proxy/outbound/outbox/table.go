@@ -17,7 +17,7 @@ type dialect interface {
 	poll(ctx context.Context) ([][]string, error)
 	// sample returns a bounded number of rows, which parseCountedRow reads.
 	sample(ctx context.Context) ([][]string, error)
-	// listDue returns the keys of up to maxListed due rows.
+	// listDue returns the keys of up to maxListed rows that have been due longest. Among equals, lower keys come first.
 	listDue(ctx context.Context, except []int64) ([][]string, error)
 	// listUnlocked returns the keys of up to maxOffered due rows that no other transaction has locked.
 	listUnlocked(ctx context.Context, except []int64) ([][]string, error)
@@ -85,8 +85,7 @@ func (t *table) close() {
 	}
 }
 
-// poll reports whether any row is due, and for how long the oldest row has been due.
-// It fails if row security applies to the table, or if the server is a read replica.
+// poll implements [storage]. It fails if row security applies to the table, or if the server is a read replica.
 func (t *table) poll(ctx context.Context) (due bool, lag time.Duration, err error) {
 	var result pollResult
 	err = t.withConnection(ctx, func() error {
