@@ -125,7 +125,7 @@ func (c *Cache) finish(name string, session *Session, failure *Error) {
 // failLocked begins the pause after a login that failed at the given time.
 func (c *Cache) failLocked(name string, failure *Error, at time.Time) {
 	isProven := c.proven != nil && c.proven.password == c.password
-	pause := max(c.pauses.afterFailure(failure.kind, isProven), failure.retryAfter)
+	pause := max(c.pauses.afterFailure(failure.kind, isProven, at), failure.retryAfter)
 	c.pausedUntil = at.Add(pause)
 
 	if isProven && failure.kind == sessionless {
@@ -157,17 +157,6 @@ func (c *Cache) acceptLocked() {
 		c.pausedUntil = time.Time{}
 		c.failure = nil
 	}
-}
-
-// recoverLocked notes that the current session passes a health check that it has failed. So the service has had an outage,
-// which also explains a login without a session. That ends one pause for each session, however often the service fails.
-func (c *Cache) recoverLocked() {
-	if c.failure == nil || c.failure.kind != sessionless || c.current.hasRecovered {
-		return
-	}
-
-	c.current.hasRecovered = true
-	c.endPauseLocked()
 }
 
 // replaceLocked schedules the login that follows the current session's first failed health check.

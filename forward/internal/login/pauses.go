@@ -43,45 +43,43 @@ const (
 
 // pauses counts what has gone wrong, and returns how long the next login must wait.
 type pauses struct {
-	refusals  int // the steps of nextRefusalStep since a new session has last worked
-	unclear   int // since the last session
-	earlyEnds int // sessions in a row that failed a health check before soundAge
+	refusals  int       // since a new session has last worked
+	unclear   int       // since the last session
+	earlyEnds int       // sessions in a row that failed a health check before soundAge
+	resumesAt time.Time // the end of the pause that an early try interrupts
 }
 
-// afterFailure returns the pause after a failed login. isProven says that its password has worked before.
-func (p *pauses) afterFailure(kind failureKind, isProven bool) time.Duration {
-	switch kind {
-	case unreached:
+// afterFailure returns the pause after a login that failed at the given time. isProven says that its password has worked before.
+func (p *pauses) afterFailure(kind failureKind, isProven bool, at time.Time) time.Duration {
+	const interrupted = 2 // the number of the pause that has an early try
+
+	rest := p.resumesAt.Sub(at).Round(time.Second)
+	p.resumesAt = time.Time{}
+
+	switch {
+	case p.refusals == interrupted && rest > 0: // the early try delays no other
+		return rest
+
+	case kind == unreached:
 		return 2 * time.Second
 
-	case unclear:
+	case kind == unclear:
 		pause := doubled(5*time.Second, p.unclear, 5*time.Minute)
 		p.unclear++
 		return pause
-
-	default:
-		pause := p.nextRefusalStep()
-
-		// If the password has worked, an outage is likelier than a changed password, and most outages are short.
-		mayBeOutage := isProven && kind != refused
-		if p.refusals == earlyStep && !mayBeOutage {
-			pause += p.nextRefusalStep()
-		}
-		return pause
 	}
-}
 
-// earlyStep is the step after which only a login that may have met an outage is tried. Any other waits for the next too.
-const earlyStep = 2
-
-// nextRefusalStep returns the next step of one schedule for all logins whose password may be wrong. It allows at most four
-// tries in any 15 minutes, since many services lock an account at the fifth.
-func (p *pauses) nextRefusalStep() time.Duration {
-	steps := []time.Duration{30 * time.Second, time.Minute, 4 * time.Minute, 15 * time.Minute}
-
-	step := steps[min(p.refusals, len(steps)-1)]
+	// With the early try, that makes at most four in any 15 minutes. Many services lock an account at the fifth.
+	steps := []time.Duration{30 * time.Second, 5 * time.Minute, 15 * time.Minute}
+	pause := steps[min(p.refusals, len(steps)-1)]
 	p.refusals++
-	return step
+
+	// If the password has worked, an outage is likelier than a changed password, and most outages are short.
+	if p.refusals == interrupted && isProven && kind != refused {
+		p.resumesAt = at.Add(pause)
+		return time.Minute
+	}
+	return pause
 }
 
 // afterEnd returns the least time from the login of a session to the next, if it has failed a health check at this age.

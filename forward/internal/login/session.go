@@ -32,7 +32,6 @@ type Session struct {
 	awaitsRenewal bool      // requests wait for the login that renews it
 	verdict       verdict
 	hasWorked     bool // the verdict is or was accepted
-	hasRecovered  bool // it has passed a health check after failing one, and so has ended a pause
 }
 
 // verdict is what the service has made of a session. It only moves forward.

@@ -171,9 +171,6 @@ func (s *Source) NoteHealth(session *Session, health Health) {
 	switch {
 	case session != c.current: // it is replaced already
 	case health == Passed:
-		if s.failsHealth == session {
-			c.recoverLocked()
-		}
 		s.failsHealth = nil
 		c.acceptLocked()
 	default:

@@ -190,10 +190,20 @@ func (s *shop) requestsTo(path string) []world.Request {
 func (s *shop) wantLogins(n int) { s.w.Want("logins", len(s.requestsTo("/login")), n) }
 
 // wantLoginPauses wants the times between all logins. A held queue looks for its session 2 seconds apart, give or take a fifth.
-func (s *shop) wantLoginPauses(seconds ...int) {
-	s.wantLogins(len(seconds) + 1)
+func (s *shop) wantLoginPauses(seconds ...int) { s.wantPauses(s.requestsTo("/login"), seconds...) }
+
+// wantEarlyTryAndPauses wants a try a minute after the second failure, and the times between the other logins.
+func (s *shop) wantEarlyTryAndPauses(seconds ...int) {
+	const early = 3 // after the login that has worked, and two failures
 
 	logins := s.requestsTo("/login")
+	s.wantPauses(logins[early-1:early+1], 60)
+	s.wantPauses(slices.Delete(logins, early, early+1), seconds...)
+}
+
+func (s *shop) wantPauses(logins []world.Request, seconds ...int) {
+	s.w.Want("logins", len(logins), len(seconds)+1)
+
 	for i := range min(len(seconds), len(logins)-1) {
 		s.w.WantDuration(fmt.Sprint("pause ", i+1), logins[i+1].At.Sub(logins[i].At), fmt.Sprintf("%ds..%d.4s", seconds[i], seconds[i]+2))
 	}

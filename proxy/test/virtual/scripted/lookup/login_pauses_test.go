@@ -96,52 +96,59 @@ func TestTheEarlyTryOfALoginDelaysNoOther(t *testing.T) {
 
 		app.set(shopHabits{password: "other"})
 		time.Sleep(20 * time.Minute)
-		app.wantLoginPauses(0, 30, 60, 240, 900)
+		app.wantEarlyTryAndPauses(0, 30, 300, 900)
 	})
 }
 
-func TestASessionThatOutlastsAnOutageEndsOnePause(t *testing.T) {
-	runShop(t, "the database returns", searchingForHealth, func(t *testing.T, w *world.World, app *shop) {
-		app.set(shopHabits{lifetime: 4 * time.Minute})
-		r := app.start()
-		time.Sleep(10 * time.Second)
+// Catches: an extra try that fails, and puts off the one at 5½ minutes.
+func TestAnOutageThatEndsInStagesDelaysNoLogin(t *testing.T) {
+	loginDown := answering("/login", world.Reply{Body: `{"errors":["no database"]}`})
 
-		app.set(databaseDown)
-		app.publishEach(2*time.Minute, "a")
-		app.set(shopHabits{lifetime: 4 * time.Minute})
-		time.Sleep(5 * time.Second)
-		must.Omit(t, story.StatusPageOf(r), "when its session ends")
-
-		time.Sleep(2 * time.Minute)
-		app.publishEach(time.Second, "b")
-		w.Want("requests for b, which needs a login", len(w.Requests("b")), 1)
-
-		time.Sleep(time.Minute) // a is sent again only once b has tested the search
-		app.wantExact("a", "b")
-	})
-
-	runShop(t, "the password has changed, and the service keeps failing", searchingForHealth, func(_ *testing.T, _ *world.World, app *shop) {
-		app.start()
-
-		for _, id := range world.IDs("order", 10) {
-			time.Sleep(15 * time.Second)
+	for name, outage := range map[string]func(*shop){
+		"the session works again before the login": func(app *shop) {
 			app.set(databaseDown)
-			app.publishEach(15*time.Second, id)
-			app.set(shopHabits{password: "other", loginForm: true})
-		}
-		app.wantLogins(1 + 3)
-	})
+			app.publishEach(2*time.Minute, "a")
+			app.set(loginDown)
+			app.publishEach(time.Minute, "b")
+		},
+		"a quiet queue makes the early try late": func(app *shop) {
+			app.set(loginDown)
+			app.publishEach(30*time.Second, "a")
+			app.publishEach(270*time.Second, "b")
+			app.publishEach(10*time.Second, "c")
+		},
+		"the login goes on to answer 500": func(app *shop) {
+			app.set(databaseDown)
+			app.publishEach(time.Minute, "a")
+			app.set(shopHabits{replace: func(world.Request) *world.Reply { return &world.Reply{Status: http.StatusInternalServerError} }})
+			time.Sleep(4 * time.Minute)
+		},
+	} {
+		runShop(t, name, searchingForHealth, func(_ *testing.T, w *world.World, app *shop) {
+			app.set(shopHabits{lifetime: 40 * time.Minute})
+			app.start()
+			time.Sleep(30 * time.Minute) // the session is due for renewal, and is used for another 6 minutes
+
+			outage(app)
+			app.set(shopHabits{})
+			w.Until(36*time.Minute + 5*time.Second)
+
+			began := time.Now()
+			app.publishEach(20*time.Minute, "good")
+			w.WantDuration("the wait", w.Requests("good")[0].At.Sub(began), "0s..1s")
+		})
+	}
 }
 
 func TestAChangedPasswordIsTriedAtMostFourTimesIn15Minutes(t *testing.T) {
 	for name, c := range map[string]struct {
 		habits   shopHabits
 		settings []string
-		seconds  []int
+		want     func(*shop, ...int)
 	}{
-		"401":                     {shopHabits{password: "other"}, nil, []int{0, 30, 300, 900, 900, 900}},
-		"no token":                {shopHabits{password: "other", loginForm: true}, nil, []int{0, 30, 60, 240, 900, 900, 900}},
-		"cookies that never work": {shopHabits{password: "other", loginForm: true}, withCookies, []int{0, 30, 60, 240, 900, 900, 900}},
+		"401":                     {shopHabits{password: "other"}, nil, (*shop).wantLoginPauses},
+		"no token":                {shopHabits{password: "other", loginForm: true}, nil, (*shop).wantEarlyTryAndPauses},
+		"cookies that never work": {shopHabits{password: "other", loginForm: true}, withCookies, (*shop).wantEarlyTryAndPauses},
 	} {
 		runShop(t, name, c.settings, func(_ *testing.T, _ *world.World, app *shop) {
 			r := app.start()
@@ -150,7 +157,7 @@ func TestAChangedPasswordIsTriedAtMostFourTimesIn15Minutes(t *testing.T) {
 
 			app.publishEach(51*time.Minute, "a")
 			app.wantHeld(r, "FORWARD_LOGIN_PASSWORD")
-			app.wantLoginPauses(c.seconds...)
+			c.want(app, 0, 30, 300, 900, 900, 900)
 		})
 	}
 
