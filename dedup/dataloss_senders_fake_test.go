@@ -56,6 +56,10 @@ func (l *listServer) plantCanary(_ context.Context, _, name string) error {
 	return l.reach()
 }
 
+func (l *listServer) pinCanary(ctx context.Context, key, name string) error {
+	return l.plantCanary(ctx, key, name)
+}
+
 func (l *listServer) hasCanary(_ context.Context, _, name string) (bool, error) {
 	return l.canaries[name], l.reach()
 }

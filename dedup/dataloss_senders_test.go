@@ -4,6 +4,7 @@ package dedup
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 )
@@ -156,6 +157,37 @@ func TestTheQueuesCanaryBelongsToOneRunOfRedis(t *testing.T) {
 	must(t, newClient(t, server).ScriptLoad(t.Context(), canaryScript(queueCanary(dead.key, dead.server))).Err())
 
 	wantEqual(t, "doubted", senderOptions.UnknownHeld, startSending(t, server.config(), "orders").redeliver(2*heldBySender))
+}
+
+// Catches: canaries of many queues that evict each other, and the replica's, on Redis 7.4 or later.
+func TestManyQueuesKeepTheirCanaries(t *testing.T) {
+	t.Parallel()
+	const queues = 520
+	server := newServer(t)
+	replica := startSending(t, server.config(), "orders")
+	for i := range queues {
+		beat(t, NewSenders(replica.Store, "rabbitonce", fmt.Sprint("queue-", i), senderOptions))
+	}
+
+	for _, name := range []string{replica.Senders.restorer.name, queueCanary(replica.key, replica.server)} {
+		isKept, err := replica.Senders.restorer.backend.hasCanary(t.Context(), replica.key, name)
+		must(t, err)
+		wantEqual(t, "has the canary "+name, true, isKept)
+	}
+
+	calls := parseInfoFields(newClient(t, server).Info(t.Context(), "commandstats").Val())
+	loads := calls["cmdstat_script|load"] + calls["cmdstat_script"] // the latter in Redis 6
+	wantEqual(t, "each is loaded once, also where none is evicted", true, strings.HasPrefix(loads, fmt.Sprint("calls=", 1+queues, ",")))
+}
+
+func TestAUserWhoMayNotLoadScriptsPlantsTheQueuesCanary(t *testing.T) {
+	t.Parallel()
+	server := newServer(t)
+	replica := startSending(t, asDocumentedUser(t, server.config(), server), "orders")
+
+	isPlanted, err := replica.Senders.restorer.backend.hasCanary(t.Context(), replica.key, queueCanary(replica.key, replica.server))
+	must(t, err)
+	wantEqual(t, "has the canary", true, isPlanted)
 }
 
 func TestRedisChangesAListAsItsImitationDoes(t *testing.T) {
