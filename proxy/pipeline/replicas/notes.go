@@ -58,7 +58,9 @@ func rowNotes(found reading, others int) []remedy.Text {
 
 	unanswered := 0
 	for _, row := range found.rows {
-		unanswered += row.unanswered
+		if row.isLive(found.now) || found.now.Before(row.busyUntil) { // the count of any other row no longer falls
+			unanswered += row.unanswered
+		}
 	}
 	for _, note := range unansweredNotes(unanswered) {
 		notes = append(notes, remedy.Prose(note))

@@ -50,3 +50,18 @@ func TestAPauseOfOneReplicaSaysWhatContinues(t *testing.T) {
 		must.Omit(t, second.Admin(story.PauseRequest).Body, "other replica(s)")
 	})
 }
+
+func TestTheTimeoutsOfAKilledReplicaAreNotCalledRunning(t *testing.T) {
+	world.Run(t, world.Options{Environ: []string{world.SharedStore}}, func(t *testing.T, w *world.World) {
+		w.Script("slow", world.Reply{Hang: true})
+		killed := w.Start("killed")
+		story.PublishThenWait(w, 90*time.Second, "slow")
+		must.Contain(t, w.Command("replicas").Stdout, "may still be running")
+
+		killed.Kill()
+		time.Sleep(time.Minute)
+		report := w.Command("replicas").Stdout
+		must.Contain(t, report, "silent")
+		must.Omit(t, report, "may still be running")
+	})
+}
