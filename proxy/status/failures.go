@@ -39,13 +39,19 @@ func unclaimableMessages(s *Snapshot) *Notice {
 	}
 }
 
-// hangingRequests returns a notice if a request has long been unanswered, other messages wait, and none succeeds.
-// Until a request has timed out, the work may simply take that long.
+// hangingRequests returns a notice if a request has long been unanswered or has just timed out, other messages wait, and
+// none succeeds. Until a request has timed out, the work may simply take that long.
 func hangingRequests(s *Snapshot) *Notice {
 	const hangingAfter = 30 * time.Second
 
-	requestHangs := s.Oldest != nil && time.Since(*s.Oldest) >= hangingAfter
-	if !requestHangs || s.Waiting == 0 || s.succeededInLastMinute() {
+	if s.Oldest == nil || s.Waiting == 0 || s.succeededInLastMinute() {
+		return nil
+	}
+
+	justTimedOut := func(f RecentFailure) bool {
+		return f.Failure.WhyUnknown == unknown.Timeout && time.Since(f.At) <= hangingAfter
+	}
+	if time.Since(*s.Oldest) < hangingAfter && !slices.ContainsFunc(s.Failures, justTimedOut) {
 		return nil
 	}
 
@@ -89,8 +95,14 @@ func onlyRetries(s *Snapshot) *Notice {
 		return nil
 	}
 
+	// A request of another replica may simply be slow. Only with ORDERING does the wait for it hold other messages.
+	if !s.Ordered && s.waitsOnlyFor(failure.Busy) {
+		return nil
+	}
+
 	// A new consumer knows nothing of the last minute, and first gets the messages that its predecessor left waiting.
-	if time.Since(s.Consumer.Since) < time.Minute && s.hasOnlyInheritedWaits() {
+	areInherited := s.waitsOnlyFor(failure.Busy, failure.NotDue)
+	if time.Since(s.Consumer.Since) < time.Minute && areInherited {
 		return nil
 	}
 
@@ -99,9 +111,9 @@ func onlyRetries(s *Snapshot) *Notice {
 		Meanwhile: "A failed or deferred message is retried with growing pauses.",
 		Remedy:    failureRemedy,
 	}
-	if s.hasOnlyInheritedWaits() {
+	if areInherited {
 		notice.Meanwhile = "They wait for an earlier attempt, whose request may still be running, or whose retry is not due yet."
-		notice.Remedy = "This ends by itself, and a restart does not shorten it. `rabbitonce inspect QUEUE` lists the messages."
+		notice.Remedy = "A restart does not shorten this wait. `rabbitonce inspect QUEUE` lists the messages."
 	}
 
 	willBeRetried := func(f RecentFailure) bool { return f.Next != nil && !f.Failure.Scheduled }
@@ -111,10 +123,10 @@ func onlyRetries(s *Snapshot) *Notice {
 	return notice
 }
 
-// hasOnlyInheritedWaits reports whether every message that will be retried was already waiting when it was delivered.
-func (s *Snapshot) hasOnlyInheritedWaits() bool {
+// waitsOnlyFor reports whether every message that will be retried has a failure of one of these kinds.
+func (s *Snapshot) waitsOnlyFor(kinds ...failure.Kind) bool {
 	return !slices.ContainsFunc(s.Failures, func(f RecentFailure) bool {
-		return f.Next != nil && f.Failure.Kind != failure.Busy && f.Failure.Kind != failure.NotDue
+		return f.Next != nil && !slices.Contains(kinds, f.Failure.Kind)
 	})
 }
 

@@ -55,6 +55,9 @@ func conditionCases() map[string]conditionCase {
 	brake := status.Brake{InARow: 21, Last: "fail (status 404)", Failure: failure.Failure{Status: 404}, Hint: "check FORWARD_URL", Next: time.Date(2100, 1, 1, 0, 1, 0, 0, time.UTC)}
 	unreadable := status.Table{Database: refused, Examined: true, Done: 7, NotDone: 3, AwaitDatabase: 2}
 	blocked := status.Table{Database: allWell().Service, Examined: true, AwaitTransaction: 1, OpenSince: *ago(time.Hour), PIDs: []string{"4711"}}
+	retryAfter := func(kind failure.Kind) []status.RecentFailure {
+		return []status.RecentFailure{{Next: ago(0), Failure: failure.Failure{Kind: kind}}}
+	}
 	longAfterUnknown := func(code int) func(snapshot) {
 		unknown := failure.OfRequest(forward.Result{Outcome: forward.Unknown, Status: code})
 		return func(s snapshot) {
@@ -195,9 +198,14 @@ func conditionCases() map[string]conditionCase {
 			[]string{"does not answer", "REDIS_URL", "Do not restart", "dial tcp: refused"},
 		},
 		"none succeeds": {
-			func(s snapshot) { s.Retrying = 1 },
+			func(s snapshot) { s.Retrying, s.Failures = 1, retryAfter(failure.NotDue) },
 			"waiting", consumed,
 			[]string{"No message succeeded", "rabbitonce inspect orders"},
+		},
+		"an ordered queue waits for another replica": {
+			func(s snapshot) { s.Ordered, s.Retrying, s.Failures = true, 1, retryAfter(failure.Busy) },
+			"waiting", consumed,
+			[]string{"No message succeeded", "A restart does not shorten"},
 		},
 		"a stranger": {
 			func(s snapshot) { s.Service = downWith("200 (text/html)", status.WhyStranger) },
