@@ -55,7 +55,7 @@ func brakeOn(s *Snapshot) *Notice {
 	notice.Meanwhile += " The first success releases the brake."
 
 	advice := output.Sentence(state.Hint)
-	if why := state.Failure.WhyUnknown; why.IsOwnLimit() {
+	if why := state.Failure.WhyUnknown; why != 0 {
 		advice = s.Setup.ForUnknown(why)
 	}
 	notice.Remedy = remedy.Prose(advice) + " " + notice.Remedy

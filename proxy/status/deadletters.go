@@ -6,8 +6,6 @@ import (
 
 	"rabbitonce/proxy/output"
 	"rabbitonce/proxy/output/remedy"
-	"rabbitonce/proxy/status/failure"
-	"rabbitonce/proxy/status/unknown"
 )
 
 // ConditionDeadLetters names the condition of a queue whose dead letters need an operator.
@@ -30,7 +28,7 @@ func WithDeadLetterCount(text string, count int) string {
 }
 
 // deadLetters returns a notice if the dead-letter queue holds messages. If the depth of that queue is unknown, this
-// replica's recent dead letters decide instead.
+// replica's recent dead letters decide instead. It names no cause, because a replica cannot tell which ones are left.
 func deadLetters(s *Snapshot) *Notice {
 	depthKnown := s.DeadLettersWaiting != nil
 	areWaiting := depthKnown && *s.DeadLettersWaiting > 0
@@ -58,31 +56,7 @@ func deadLetters(s *Snapshot) *Notice {
 			"If it could not route them to a queue, it has dropped them."
 		notice.Remedy = "Before you send one again, run `rabbitonce inspect QUEUE ID`, which says whether its work may be done."
 	}
-
-	if advice := s.Setup.ForUnknown(s.latestUnknownCause()); advice != "" {
-		notice.Remedy += " " + remedy.Prose(advice)
-	}
 	return notice
-}
-
-// latestUnknownCause returns the cause of this replica's latest dead letter with an unknown outcome, or zero. The list of
-// failures also keeps the dead letters that an operator has removed, so only as many count as are waiting.
-func (s *Snapshot) latestUnknownCause() unknown.Cause {
-	waiting := int(s.Recent.Sums[TallyDeadLetters])
-	if s.DeadLettersWaiting != nil {
-		waiting = *s.DeadLettersWaiting
-	}
-
-	for _, f := range s.Failures {
-		if f.Failure.Kind != failure.DeadLetter || waiting == 0 {
-			continue
-		}
-		if f.Failure.WhyUnknown != 0 {
-			return f.Failure.WhyUnknown
-		}
-		waiting--
-	}
-	return 0
 }
 
 // describeDeadLetterCount says how many dead letters wait, and what that count covers. The count must be known.

@@ -47,7 +47,7 @@ type Failure struct {
 	Status  int
 	InDoubt bool // see ReasonName
 
-	// WhyUnknown is set for a request with an unknown outcome, and for its dead letter.
+	// WhyUnknown is set for a request that rabbitonce has ended, and for its dead letter.
 	WhyUnknown unknown.Cause
 	// Scheduled means that the service has asked for the message at a later time, which is no sign of trouble.
 	Scheduled bool

@@ -29,6 +29,8 @@ func (s Setup) ForDeadLetter(result forward.Result) string {
 		advice = notAcceptable
 	case forward.WhyBroken:
 		advice = drainBeforeRestart
+	case forward.WhyTimeout:
+		advice = "Look in the service for a lock. If it has too few workers, lower FORWARD_CONCURRENCY"
 	}
 
 	if advice == "" {

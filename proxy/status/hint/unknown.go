@@ -34,17 +34,6 @@ func (s Setup) ForUnknown(cause unknown.Cause) string {
 			return "Requests were cut off while the store was silent. To let them finish next time, set DEDUP_LEASE=" + seconds(neededLease) + "."
 		}
 		return "Requests were cut off because their claims were lost: check whether the store has failed over."
-	case unknown.Connection:
-		return "Connections have broken: look in the service's log for a crash, or a restart without a drain."
-	case unknown.SlowConnection:
-		return "Requests have broken off after a long wait: look for a proxy whose timeout is below FORWARD_TIMEOUT (" +
-			seconds(s.Timeout) + ")."
-	case unknown.Answer:
-		return "Some answers of the service have not confirmed the work: its log shows why."
-	case unknown.Unrecorded:
-		return "For some requests no answer was recorded, as when a replica is killed or loses the store."
-	case unknown.SilentJob:
-		return "Jobs have not reported within FORWARD_SILENCE, or not ended within FORWARD_WORK_MAX: look in the service's log for a crash."
 	default:
 		return ""
 	}

@@ -89,7 +89,7 @@ func TestTheNoticesOf500sLeadToTheLog(t *testing.T) {
 		w.Publish(world.IDs("m", 30)...)
 		time.Sleep(2 * time.Minute)
 
-		must.Contain(t, story.ShownNotice(r, "dead-letters").Remedy.String(), "its log shows why")
+		must.Contain(t, w.Logged("dead letter", "reason=unknown-outcome")[0].String(), "Read the cause in the service's log")
 		must.Contain(t, story.ShownNotice(r, "brake").Remedy.String(), "may have saved the work", "set FORWARD_HEALTH_PATH", "--release-brake")
 	})
 }

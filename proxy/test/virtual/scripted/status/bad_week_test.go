@@ -75,11 +75,11 @@ func TestAnAnswerThatWasNotRecordedIsNotCalledACrash(t *testing.T) {
 			w.AwaitRequest("order", 1)
 			lose(w, first)
 
-			r := w.Start("second")
+			w.Start("second")
 			time.Sleep(3 * time.Minute)
 
 			deadLetterLine := fmt.Sprint(w.Logged("dead letter", "reason=unknown-outcome"))
-			for _, screen := range []string{w.Command("dead-letters", world.Queue).Stdout, story.StatusPageOf(r), deadLetterLine} {
+			for _, screen := range []string{w.Command("dead-letters", world.Queue).Stdout, deadLetterLine} {
 				must.Contain(t, screen, "no answer was recorded")
 				must.Omit(t, screen, "crashed", "is gone")
 			}

@@ -12,9 +12,9 @@ import (
 )
 
 func TestTimeoutsInLineAdviseALowerConcurrency(t *testing.T) {
-	options := world.Options{Environ: []string{"QUEUES=a,b,c,d,other", "QUEUE_OTHER_FORWARD_URL=http://other:80/"}}
+	options := world.Options{Environ: []string{world.SharedStore, "QUEUES=a,b,c,d,other", "QUEUE_OTHER_FORWARD_URL=http://other:80/"}}
 
-	start := func(w *world.World, settings ...string) *world.Replica {
+	start := func(w *world.World, settings ...string) {
 		w.ServeServiceAt("other:80")
 		story.ServeWithOneWorker(w, 5*time.Second)
 		for _, queue := range []string{"a", "b", "c", "d"} {
@@ -22,14 +22,15 @@ func TestTimeoutsInLineAdviseALowerConcurrency(t *testing.T) {
 				w.PublishTo(queue, world.Message(id))
 			}
 		}
-		return w.Start("first", settings...)
+		w.Start("first", settings...)
 	}
 
 	world.RunCase(t, "by default", options, func(t *testing.T, w *world.World) {
-		r := start(w)
+		start(w)
 		w.Until(3 * time.Minute)
 
-		must.Contain(t, story.ShownNotice(r, "dead-letters").Remedy.String(), "the 16 requests", "lower FORWARD_CONCURRENCY")
+		must.Contain(t, w.Logged("dead letter", "reason=unknown-outcome")[0].String(), "too few workers, lower FORWARD_CONCURRENCY")
+		must.Contain(t, w.Command("dead-letters", "export", "a").Stdout, "too few workers, lower FORWARD_CONCURRENCY")
 	})
 
 	world.RunCase(t, "as advised", options, func(_ *testing.T, w *world.World) {
@@ -78,8 +79,8 @@ func TestARequestThatASilentStoreCutOffAdvisesALongerLease(t *testing.T) {
 		notice := play(w, "DEDUP_LEASE=30s")
 
 		must.Contain(t, w.Logged("the brake is on")[0].String(), "DEDUP_LEASE=65s")
-		must.Contain(t, notice.Remedy.String(), "DEDUP_LEASE=65s")
-		must.Omit(t, notice.Remedy.String(), "FORWARD_CONCURRENCY")
+		must.Omit(t, w.Logged("the brake is on")[0].String(), "FORWARD_CONCURRENCY")
+		w.Want("the notice", notice.What, status.DeadLettersWait)
 	})
 
 	world.RunCase(t, "as advised", world.Options{}, func(_ *testing.T, w *world.World) {
@@ -88,61 +89,19 @@ func TestARequestThatASilentStoreCutOffAdvisesALongerLease(t *testing.T) {
 	})
 }
 
-func TestTheNoticeOfDeadLettersAdvisesOnTheCauseOfTheirUnknownOutcome(t *testing.T) {
-	const (
-		workers      = "too few workers"
-		proxyTimeout = "below FORWARD_TIMEOUT (60s)"
-		crash        = "a restart without a drain"
-	)
-	timeLimit := world.Reply{Delay: 5 * time.Second, Status: http.StatusServiceUnavailable}
-	lateGateway := world.Reply{Delay: 30 * time.Second, Status: http.StatusGatewayTimeout}
-
-	for name, tc := range map[string]struct {
-		settings  []string
-		reply     world.Reply
-		says, not string
-	}{
-		"a timeout":         {nil, world.Reply{Hang: true}, workers, proxyTimeout},
-		"a lost connection": {nil, world.Reply{Drop: true}, crash, workers},
-		"a late 504":        {nil, lateGateway, proxyTimeout, workers},
-		"a late 503":        {nil, timeLimit, crash, workers},
-		"a listed status": {
-			[]string{"FORWARD_STATUS_UNKNOWN=499-599"},
-			world.Reply{Status: http.StatusInternalServerError},
-			"have not confirmed the work", proxyTimeout,
-		},
-		"after the last resend": {[]string{world.RetryUnknown, "FORWARD_UNKNOWN_MAX=1"}, lateGateway, proxyTimeout, workers},
-		"a rejection":           {nil, world.Reply{Status: http.StatusUnprocessableEntity}, "rabbitonce console", "log"},
-	} {
-		world.RunCase(t, name, world.Options{}, func(t *testing.T, w *world.World) {
-			w.Script("order", tc.reply)
-			r := w.Start("first", tc.settings...)
-			w.Publish("order")
-			w.Until(time.Hour) // an operator may look much later
-
-			remedy := story.ShownNotice(r, "dead-letters").Remedy
-			must.Contain(t, remedy.String(), tc.says, "rabbitonce dead-letters QUEUE")
-			must.Omit(t, remedy.String(), tc.not, "forget", "--all", "redrive")
-		})
-	}
-}
-
-func TestTheAdviceOnAnUnknownOutcomeEndsWithItsDeadLetter(t *testing.T) {
+// A replica cannot tell which of its dead letters an operator has settled, so only the command names causes.
+func TestTheNoticeOfDeadLettersNamesNoCauseOfSettledOnes(t *testing.T) {
 	world.Run(t, world.Options{Environ: []string{world.SharedStore}}, func(t *testing.T, w *world.World) {
-		w.Script("slow", world.Reply{Hang: true})
 		w.Script("invalid", world.Reply{Status: http.StatusUnprocessableEntity})
+		w.Script("slow", world.Reply{Hang: true})
 		r := w.Start("first")
-		w.Publish("slow")
-		w.Until(2 * time.Minute)
-		must.Contain(t, story.ShownNotice(r, "dead-letters").Remedy.String(), "timed out")
+		story.PublishThenWait(w, 2*time.Minute, "invalid", "slow")
 
 		w.Want("exit code", w.Command("dead-letters", "done", world.Queue, "--id", "slow", "--yes").Code, 0)
-		w.Publish("invalid")
 		w.Until(5 * time.Minute)
 
-		remedy := story.ShownNotice(r, "dead-letters").Remedy
-		must.Contain(t, remedy.String(), "rabbitonce console")
-		must.Omit(t, remedy.String(), "timed out")
+		w.Want("the remedy", story.ShownNotice(r, "dead-letters").Remedy, status.DeadLetterRemedy)
+		must.Contain(t, w.Command("dead-letters", world.Queue).Stdout, "1 dead letter(s)", "rejected")
 	})
 }
 
@@ -152,12 +111,11 @@ func TestADeadLetterWithoutAnAnswerNamesItsCause(t *testing.T) {
 
 	world.RunCase(t, "a silent job", options, func(t *testing.T, w *world.World) {
 		w.Handle(world.AcceptFirst)
-		r := w.Start("first", "FORWARD_WORK_MAX=1h", "FORWARD_SILENCE=10s")
+		w.Start("first", "FORWARD_WORK_MAX=1h", "FORWARD_SILENCE=10s")
 		w.Publish("order")
 		w.Until(3 * time.Minute)
 
 		must.Contain(t, causes(w), "its job fell silent")
-		must.Contain(t, story.ShownNotice(r, "dead-letters").Remedy.String(), "FORWARD_SILENCE")
 	})
 
 	world.RunCase(t, "a duplicate", options, func(t *testing.T, w *world.World) {
