@@ -327,7 +327,7 @@ func doneAction() Command {
 		Short:     "record that the service did the work, after an unknown outcome",
 		Long: "Records the success in the store, so that later duplicates are skipped, " +
 			"and then removes the dead letter.\nLists the dead letters and asks first. Writes a backup, and prints how to undo it.\n\n" +
-			"To compare many with your database, begin with list --by PLACE --values.\n" +
+			"To compare many with your database, begin with list --by PLACE --sql.\n" +
 			"With --by, it refuses several types or routing keys at once, and leaves out different events that have one value.",
 		setup: setupDoneAction,
 	}

@@ -48,7 +48,7 @@ func printGroups(ctx context.Context, c *deadLetterCall) error {
 
 // printGroupTable prints the groups for a terminal, and suggests the command that lists the largest.
 func (c *deadLetterCall) printGroupTable(overview deadletters.Overview) error {
-	c.printTotal(overview.Total, overview.Scan)
+	c.printTotal(overview.Total, overview.Copies, overview.Scan)
 	if overview.Total == 0 {
 		return nil
 	}
@@ -97,7 +97,7 @@ func (c *deadLetterCall) printSucceeded(count int) {
 }
 
 // printTotal prints the number of selected dead letters. It does not print 0 while another reader may hold them all.
-func (c *deadLetterCall) printTotal(total int, scan deadletters.Scan) {
+func (c *deadLetterCall) printTotal(total, copies int, scan deadletters.Scan) {
 	if total == 0 && scan.Held {
 		return
 	}
@@ -107,6 +107,9 @@ func (c *deadLetterCall) printTotal(total int, scan deadletters.Scan) {
 		qualifier = "selected "
 	}
 	c.printf("%d %sdead letter(s) of %s in %s\n", total, qualifier, c.queue.Name(), c.queue.DeadLetterQueue())
+	if copies > 0 {
+		c.printf("The status page and RabbitMQ also count copies, of which these have %d.\n", copies)
+	}
 }
 
 func listAction() Command {
@@ -175,7 +178,7 @@ func printList(ctx context.Context, c *deadLetterCall, limit int, withBodies boo
 
 // printListTable prints dead letters for a terminal, and suggests the command that shows the first.
 func (c *deadLetterCall) printListTable(listing deadletters.Listing) error {
-	c.printTotal(listing.Total, listing.Scan)
+	c.printTotal(listing.Total, listing.Copies, listing.Scan)
 	if listing.Total == 0 {
 		return nil
 	}

@@ -95,7 +95,7 @@ func (c *deadLetterCall) stepsAfterList(question *deadletters.Question, scan dea
 		return append(lines, describePlaces(question.Places))
 	}
 	if several, ok := errors.AsType[deadletters.SeveralEventsError](question.Refusal); ok {
-		return slices.Concat(lines, []string{output.Sentence(several.Error())}, c.listsOfEachEvent(several))
+		return slices.Concat(lines, []string{output.Sentence(several.Error())}, c.listsOfEachEvent(several, &question.Round))
 	}
 
 	answerFile := "saved-" + time.Now().UTC().Format(timeInFileName) + ".txt" // not that of an earlier listing
@@ -117,12 +117,17 @@ func (c *deadLetterCall) stepsAfterList(question *deadletters.Question, scan dea
 		"Then: "+c.doneCommand(question.Until, &question.Round, answerFile))
 }
 
-// listCommand returns the command that lists the values again, in the form that the operator's query takes.
+// listCommand returns the command that lists the values again.
 func (c *deadLetterCall) listCommand(until time.Time, round *letter.Round) string {
+	return c.stepCommand("list", until, round, valuesOption(round))
+}
+
+// valuesOption returns the option of list that prints the values in the form that the operator's query takes.
+func valuesOption(round *letter.Round) string {
 	if round.AsLines {
-		return c.stepCommand("list", until, round, "--values")
+		return "--values"
 	}
-	return c.stepCommand("list", until, round, "--sql")
+	return "--sql"
 }
 
 // doneCommand returns the command that settles the dead letters in answerFile.
@@ -167,7 +172,7 @@ func (c *deadLetterCall) stepCommand(action string, until time.Time, round *lett
 }
 
 // listsOfEachEvent returns the commands that list the values of the most frequent events, one event each.
-func (c *deadLetterCall) listsOfEachEvent(several deadletters.SeveralEventsError) (lines []string) {
+func (c *deadLetterCall) listsOfEachEvent(several deadletters.SeveralEventsError, round *letter.Round) (lines []string) {
 	const maxShown = 10
 
 	for _, event := range several.Events[:min(len(several.Events), maxShown)] {
@@ -182,7 +187,7 @@ func (c *deadLetterCall) listsOfEachEvent(several deadletters.SeveralEventsError
 		if event.Event().String() == "" {
 			lines = append(lines, fmt.Sprintf("  %d have neither: settle them last", event.Count))
 		} else {
-			lines = append(lines, "  "+c.commandFor("list", append(options, "--by", c.selector.By.String(), "--values")...))
+			lines = append(lines, "  "+c.commandFor("list", append(options, "--by", c.selector.By.String(), valuesOption(round))...))
 		}
 	}
 	return lines

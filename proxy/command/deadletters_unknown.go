@@ -30,7 +30,7 @@ func (c *deadLetterCall) printHowToDecide(listed deadletters.Tally) {
 	if listed.Undecided > 1 {
 		place := cmp.Or(c.list.by, "PLACE")
 		c.printf("\nOr compare all with your database, by a value that the service saves, such as json:/orderId: %s\n",
-			c.commandFor("list", append(c.unknownOutcomesWithout(), "--by", place, "--values")...))
+			c.commandFor("list", append(c.unknownOutcomesWithout(), "--by", place, "--sql")...))
 	}
 }
 

@@ -130,6 +130,7 @@ type groupCollector struct {
 func (c *groupCollector) add(dead republish.DeadLetter, since success) {
 	counts := c.seen.add(dead)
 	if !counts {
+		c.tally.Copies++
 		return
 	}
 

@@ -193,6 +193,8 @@ func (c *pageCollector) add(dead republish.DeadLetter, since success) {
 			c.unknownOutcomes++
 		}
 		c.tally.add(dead, since)
+	} else {
+		c.tally.Copies++
 	}
 	if !isFirst {
 		return

@@ -29,6 +29,7 @@ type Tally struct {
 	Succeeded int `json:"succeeded,omitempty"` // the same message has succeeded since
 	Undecided int `json:"-"`                   // the other unknown outcomes
 	NotFound  int `json:"-"`                   // those of Undecided whose work a search has not found
+	Copies    int `json:"-"`                   // further messages in the queue, which count as no dead letter of their own
 }
 
 func (t *Tally) add(dead republish.DeadLetter, since success) {
