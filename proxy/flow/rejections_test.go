@@ -100,7 +100,7 @@ func TestTheHintDoesNotBlameSettingsThatWorked(t *testing.T) {
 			work(l, time.Minute, slices.Concat(times(successes, succeeded), times(3, rejected)))
 
 			hint := l.BrakeStatus().Hint
-			if strings.Contains(hint, "CSRF") != blames || strings.Contains(hint, "FORWARD_BODY") != blames {
+			if strings.Contains(hint, "FORWARD_BODY") != blames {
 				t.Errorf("after %d successes: %s", successes, hint)
 			}
 		})

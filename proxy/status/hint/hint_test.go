@@ -25,6 +25,12 @@ func TestAHintLeavesOutWhatIsRuledOut(t *testing.T) {
 		return forward.Result{Status: status, Excerpt: []byte(page)}
 	}
 
+	refusal := func(outcome forward.Outcome, page string) forward.Result {
+		return forward.Result{Outcome: outcome, Status: 422, Excerpt: []byte(page)}
+	}
+	const railsPage = "<title>The change you wanted was rejected (422)</title>"
+	const railsJSON = `{"status":422,"error":"Unprocessable Content"}`
+
 	unlisted200 := forward.Result{Status: 200, Why: forward.WhyUnlisted2xx}
 	noText := forward.Result{Status: 200, Why: forward.WhyNoDoneText}
 
@@ -57,6 +63,14 @@ func TestAHintLeavesOutWhatIsRuledOut(t *testing.T) {
 		"a dry request's 429":    {dry, forward.Result{Outcome: forward.Defer, Status: 429}, "wait until", "FORWARD_CONCURRENCY"},
 		"a dry request's job":    {dry, unoffered, "set FORWARD_WORK_MAX", "the service fails"},
 		"a dry request's text":   {dry, failedByText, "FORWARD_FAIL_TEXT", readLog},
+
+		"a bare 422":              {fresh, refusal(forward.Reject, ""), "FORWARD_BODY", "CSRF"},
+		"any page with 422":       {fresh, refusal(forward.Reject, "<html>Unprocessable Entity"), "FORWARD_BODY", "CSRF"},
+		"Rails' page with 422":    {fresh, refusal(forward.Reject, railsPage), "CSRF", "FORWARD_STATUS_"},
+		"a dry request's 422":     {dry, refusal(forward.Reject, "no such customer"), "FORWARD_BODY", "CSRF"},
+		"a dry request to Rails":  {dry, refusal(forward.Reject, railsJSON), "CSRF", "FORWARD_TIMEOUT"},
+		"a dry request's 502":     {dry, forward.Result{Outcome: forward.Unknown, Status: 502}, "a proxy", "FORWARD_TIMEOUT"},
+		"a dry request's timeout": {dry, forward.Result{Outcome: forward.Unknown, Why: forward.WhyTimeout}, "FORWARD_TIMEOUT", "response"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			hint := c.setup.For(c.result)

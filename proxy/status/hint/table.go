@@ -38,8 +38,9 @@ const (
 var (
 	// namesCSRF matches a page that gives a missing CSRF token as the cause.
 	namesCSRF = regexp.MustCompile(`(?i)csrf (verification|token)|InvalidAuthenticityToken`)
-	// mayBeRailsCSRF matches what Rails answers to a missing CSRF token: nothing, a web page, the exception, or the status text.
-	mayBeRailsCSRF = regexp.MustCompile(`(?i)^$|<html|csrf|authenticity|unprocessable`)
+	// mayBeRailsCSRF matches what Rails answers to a missing CSRF token: the exception, a stock page, or the stock JSON.
+	mayBeRailsCSRF = regexp.MustCompile(
+		`(?i)csrf|authenticity|change you wanted was rejected|Action Controller|^{"status":422,"error":"Unprocessable`)
 )
 
 // table returns the hints for a failed request, in order of precedence.
@@ -54,6 +55,7 @@ func (s Setup) table(result forward.Result) []row {
 	unconfirmed := s.ForUnconfirmed(result)
 	connectionBroke := status(0) && is(forward.WhyBroken, forward.WhyIncomplete)
 	mayBeTraefik := string(result.Excerpt) == "404 page not found\n"
+	mayBeRails := status(422) && mayBeRailsCSRF.Match(result.Excerpt)
 	isDenied := status(401, 403)
 	isRejected := status(400, 422) || result.Outcome == forward.Reject
 
@@ -113,13 +115,13 @@ func (s Setup) table(result forward.Result) []row {
 			"add a line such as Content-Type: application/json to FORWARD_HEADERS " +
 			"(FORWARD_CONTENT_TYPE applies only to messages without a type). For a form or XML, put a template into FORWARD_BODY"},
 		{status(421), "the server does not serve this host name: check FORWARD_URL, or set Host in FORWARD_HEADERS"},
+		{status(statusClientClosed, 502, 504), s.forGatewayError()},
 
 		// Guesses for a dry request, which puts no load on the service, and whose sample may be at fault.
 		{isDry && status(500) && result.Outcome == forward.Fail, readLog + ". If that shows nothing, " + forDryOutcome(result)},
 		{isDry && status(400), forDryOutcome(result) +
 			". If the answer asks for a header, add it to FORWARD_HEADERS. " + forward.HostHint},
-		{isDry && status(422), forDryOutcome(result) +
-			". In Rails, 422 may come from CSRF protection: send its token, or exempt the route from it"},
+		{isDry && mayBeRails, forDryOutcome(result) + ". Or, as in Rails, " + csrf},
 		{isDry, forDryOutcome(result)},
 
 		// Guesses for a queue's requests.
@@ -129,13 +131,12 @@ func (s Setup) table(result forward.Result) []row {
 		{status(404, 410) && s.HasWorked, "the service accepted earlier messages: its response shows what it cannot find"},
 		{status(404, 410), wrongPath},
 		{status(425, 429, 503), overloaded},
-		{status(statusClientClosed, 502, 504), s.forGatewayError()},
 		{isRejected && s.HasWorked && namesCSRF.Match(result.Excerpt), "the session or its CSRF token has ended: " +
 			"renew both in FORWARD_HEADERS"},
 		{isRejected && s.HasWorked, "the service rejects these messages, although it accepted earlier ones: " +
 			"its response shows whether the messages or a change of the service are the cause"},
 		{status(400), rejects + ". " + forward.HostHint},
-		{status(422) && mayBeRailsCSRF.Match(result.Excerpt), rejects + ". Or, as in Rails, " + csrf},
+		{mayBeRails, rejects + ". Or, as in Rails, " + csrf},
 		{isRejected, rejects},
 		{true, "the service fails. " + s.forServerError()},
 	}
@@ -159,7 +160,10 @@ func forDryOutcome(result forward.Result) string {
 		return "check the path of FORWARD_URL and the credentials in FORWARD_HEADERS" + orRemap
 	case forward.Reject:
 		return "send a body that the service accepts (a template in FORWARD_BODY can make a form, XML or other JSON of it)" + orRemap
-	default:
+	}
+
+	if result.Status == 0 || result.Why == forward.WhyTimeout {
 		return "check that the service answers within FORWARD_TIMEOUT"
 	}
+	return "read in the response why the service refuses the request, and correct the sample, FORWARD_BODY or FORWARD_URL"
 }

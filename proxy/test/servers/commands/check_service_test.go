@@ -39,9 +39,9 @@ func TestCheckSendsADryRequest(t *testing.T) {
 		"inbox's 409":  {409, "", fixture.RetryPolicy, []string{"warn", "FORWARD_STATUS_DONE=200-299,409"}},
 		"wrong type":   {415, "", nil, []string{"FAIL", "Content-Type: application/json to FORWARD_HEADERS"}},
 		"page expired": {419, "", nil, []string{"FAIL", "CSRF"}},
-		"rejected":     {422, "", nil, []string{"FAIL", "answered 422: a message would be dead-lettered at once", "CSRF"}},
+		"rejected":     {422, "", nil, []string{"FAIL", "answered 422: a message would be dead-lettered at once", "FORWARD_BODY"}},
 		"own statuses": {422, "", fixture.Env{"FORWARD_STATUS_DONE": "200-299,422"}, []string{"ok", "answered 422: a message would succeed"}},
-		"bad gateway":  {502, "", nil, []string{"FAIL", "answered 502: the outcome of a message would be unknown", "FORWARD_TIMEOUT"}},
+		"bad gateway":  {502, "", nil, []string{"FAIL", "answered 502: the outcome of a message would be unknown", "a proxy"}},
 		"busy":         {503, "", nil, []string{"warn", "answered 503: a message would be retried later"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -61,3 +61,15 @@ func TestTheStepsForPaymentsSendNoOrderTwice(t *testing.T) {
 		})
 	}
 }
+
+func TestWithTheStepsForPaymentsCheckBlamesNoTimeoutForAnAnswer(t *testing.T) {
+	for _, status := range []int{400, 402, 404, 422} {
+		world.RunCase(t, strconv.Itoa(status), world.Options{Environ: paymentSettings(t)}, func(t *testing.T, w *world.World) {
+			w.Handle(world.Always(world.Reply{Status: status, Body: "no such customer"}))
+
+			report := w.Command("check", "--dry-request", "{}").Stdout
+			must.Contain(t, report, "would be unknown", "read in the response why")
+			must.Omit(t, report, "within FORWARD_TIMEOUT", "CSRF", "FORWARD_STATUS_*")
+		})
+	}
+}

@@ -49,7 +49,7 @@ func TestTheBrakeNamesWhatAStatusMayMean(t *testing.T) {
 		409: {"its response shows the conflict"},
 		415: {"Content-Type: application/json to FORWARD_HEADERS"},
 		419: {"CSRF", "exempt the route"},
-		422: {"CSRF", "exempt the route"},
+		422: {"its response shows why", "FORWARD_BODY"},
 	} {
 		t.Run(fmt.Sprint(code), func(t *testing.T) {
 			story.RunUnbraked(t, []string{"FORWARD_BRAKE_AFTER=1"}, func(w *world.World, _ *world.Replica) {
