@@ -95,8 +95,8 @@ func onlyRetries(s *Snapshot) *Notice {
 		return nil
 	}
 
-	// A request of another replica may simply be slow. Only with ORDERING does the wait for it hold other messages.
-	if !s.Ordered && s.waitsOnlyFor(failure.Busy) {
+	// A request of another replica may simply be slow. Its outcome tells within a minute, unless the timeout is longer.
+	if s.Setup.Timeout <= time.Minute && s.waitsOnlyFor(failure.Busy) {
 		return nil
 	}
 

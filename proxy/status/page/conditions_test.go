@@ -202,8 +202,8 @@ func conditionCases() map[string]conditionCase {
 			"waiting", consumed,
 			[]string{"No message succeeded", "rabbitonce inspect orders"},
 		},
-		"an ordered queue waits for another replica": {
-			func(s snapshot) { s.Ordered, s.Retrying, s.Failures = true, 1, retryAfter(failure.Busy) },
+		"a long wait for another replica": {
+			func(s snapshot) { s.Setup.Timeout, s.Retrying, s.Failures = time.Hour, 1, retryAfter(failure.Busy) },
 			"waiting", consumed,
 			[]string{"No message succeeded", "A restart does not shorten"},
 		},
