@@ -8,7 +8,7 @@ const chunked = 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n';
 const brokenAnswers = {
   'drop': '',
   'break-headers': 'HTTP/1.1 200 OK\r\nContent-Ty',
-  'break-chunks': `${chunked}\r\n2\r\nok\r\n`,
+  'break-chunks': `${chunked}\r\n3\r\nok\n\r\n`, // the line break keeps the word apart from what a proxy appends
   'repeat-encoding': `${chunked}Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n`,
 };
 const seen = new Set();
