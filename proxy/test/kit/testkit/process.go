@@ -15,7 +15,7 @@ import (
 const pollInterval = 20 * time.Millisecond
 
 // stopGrace is how long a server may take to end after SIGTERM before it is killed.
-const stopGrace = 30 * time.Second
+const stopGrace = 2 * time.Minute
 
 // guardScript is the leader of a child's process group. It reads from a pipe whose other end only this process holds;
 // end of file means that this process is gone, however it went.

@@ -88,7 +88,7 @@ func (s *serverTest) restartUnderLoad(restart func()) {
 	must.Equal(s, "books", books{}, s.host.audit(s.Test, order, slices.Collect(maps.Values(s.published)), nil))
 }
 
-// publishDuring publishes orders as fast as the workers can take them, so that the backlog outlasts a slow command.
+// publishDuring keeps a backlog of orders for as long as a command takes.
 func (s *serverTest) publishDuring(command func(), order situation) {
 	ctx, stop := context.WithCancel(s.Ctx)
 	var publishing sync.WaitGroup
@@ -97,7 +97,12 @@ func (s *serverTest) publishDuring(command func(), order situation) {
 
 	publishing.Go(func() {
 		for ; ctx.Err() == nil; testkit.Sleep(ctx, orderTime) {
-			s.publish(s.batch("meanwhile", workers, amqp.Table{"steps": order.steps})...)
+			ready, _, err := s.client.Depth(s.queue)
+			s.Must(err)
+
+			if ready < 4*workers {
+				s.publish(s.batch("meanwhile", workers, amqp.Table{"steps": order.steps})...)
+			}
 		}
 	})
 	command()
@@ -150,9 +155,9 @@ func testKilledBeforeTheBody(t *testing.T, h *host) {
 
 	must.Equal(t, "dead letters", 1, len(s.letters(1)[victim.id]))
 
+	s.Must(h.keepers[0].do(func(*testkit.Program) error { return nil })) // waits for the end of a restart
 	s.publish(s.batch("afterwards", 1, amqp.Table{"steps": "read, save, answer 200 ok"})...)
 	s.finished(1)
-	s.Must(h.keepers[0].do(func(*testkit.Program) error { return nil })) // waits for the end of a restart
 
 	s.emptied()
 	must.Equal(t, "executions", 1, len(s.story(victim.id).works))
