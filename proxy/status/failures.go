@@ -95,8 +95,8 @@ func onlyRetries(s *Snapshot) *Notice {
 		return nil
 	}
 
-	// A request of another replica may simply be slow. Its outcome tells within a minute, unless the timeout is longer.
-	if s.Setup.Timeout <= time.Minute && s.waitsOnlyFor(failure.Busy) {
+	// A request of another replica may simply be slow. Its outcome tells within a minute, unless its claim can last longer.
+	if max(s.Setup.Timeout, s.Setup.Lease) <= time.Minute && s.waitsOnlyFor(failure.Busy) {
 		return nil
 	}
 

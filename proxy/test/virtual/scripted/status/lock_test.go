@@ -84,6 +84,20 @@ func TestTheSurvivorWarnsWhenAKilledReplicasClaimHasExpired(t *testing.T) {
 	})
 }
 
+func TestALongWaitForAKilledReplicasLeaseIsAWarning(t *testing.T) {
+	world.Run(t, world.Options{Environ: []string{world.SharedStore, "DEDUP_LEASE=10m"}}, func(t *testing.T, w *world.World) {
+		w.Script("cut", world.Reply{Hang: true})
+		killed := w.Start("killed")
+		story.PublishThenWait(w, time.Second, "cut")
+		killed.Kill()
+
+		r := w.Start("second")
+		t.Cleanup(r.History.Start())
+		time.Sleep(2 * time.Minute)
+		must.Contain(t, story.NoticesFrom(r, status.SeverityWarning), "messages wait for their next attempt")
+	})
+}
+
 func TestTheListExplainsWhyThePageCountsMoreDeadLetters(t *testing.T) {
 	world.Run(t, world.Options{Environ: []string{world.SharedStore}}, func(t *testing.T, w *world.World) {
 		w.Handle(world.Always(world.Reply{Drop: true}))
