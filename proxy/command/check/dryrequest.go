@@ -131,11 +131,12 @@ func sendDryRequest(
 
 func dryHints(client *forward.Client, cfg *forward.Config) hint.Setup {
 	return hint.Setup{
-		Target:       client.Target(),
-		HasLongWork:  cfg.LongWork(),
-		HasBatches:   cfg.Batches(),
-		StatusDone:   cfg.StatusDone,
-		IsDryRequest: true,
+		Target:        client.Target(),
+		HasHealthPath: cfg.HealthPath != "",
+		HasLongWork:   cfg.LongWork(),
+		HasBatches:    cfg.Batches(),
+		StatusDone:    cfg.StatusDone,
+		IsDryRequest:  true,
 	}
 }
 

@@ -177,3 +177,13 @@ func TestTheBrakeHoldsRetriedDeadLettersThatGetAGatewaysError(t *testing.T) {
 		w.Want("most are held", len(w.Requests())-deadLetters < deadLetters/2, true)
 	})
 }
+
+func TestCheckAdvisesNoHealthPathThatIsSet(t *testing.T) {
+	world.Run(t, world.Options{Environ: []string{"FORWARD_HEALTH_PATH=/health"}}, func(t *testing.T, w *world.World) {
+		w.Handle(world.Always(world.Reply{Status: http.StatusGatewayTimeout}))
+
+		report := w.Command("check", "--dry-request", "{}").Stdout
+		must.Contain(t, report, "answered 504", "a proxy")
+		must.Omit(t, report, "set FORWARD_HEALTH_PATH")
+	})
+}
