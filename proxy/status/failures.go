@@ -95,8 +95,9 @@ func onlyRetries(s *Snapshot) *Notice {
 		return nil
 	}
 
-	// A request of another replica may simply be slow. Its outcome tells within a minute, unless its claim can last longer.
-	if max(s.Setup.Timeout, s.Setup.Lease) <= time.Minute && s.waitsOnlyFor(failure.Busy) {
+	// A request of another replica may simply be slow. Its outcome soon tells, unless its claim can outlast the default lease.
+	const defaultLease = 65 * time.Second
+	if max(s.Setup.Timeout, s.Setup.Lease) <= defaultLease && s.waitsOnlyFor(failure.Busy) {
 		return nil
 	}
 
