@@ -72,10 +72,13 @@ func (o *operator) mend(dead fakebroker.Message, c *operatorCase) {
 	mustCheck := reason == "unknown-outcome" || !looksUp
 	isSaved, isRunning := o.world.app.stateOf(dead.ID)
 
+	// An invalid order that the application refuses only after 10 seconds stays an unknown outcome, however often it is retried.
+	isRetriedInVain := !isValidOrder(dead.Body) && c.mends >= maxMends/2
+
 	switch {
 	case mustCheck && isRunning: // looks again later
-	case mustCheck && looksUp && !isSaved && o.world.hasWitness(time.Now()): // an invalid order returns as correctable
-		o.run(dead, "", "retry")
+	case mustCheck && looksUp && !isSaved && o.world.hasWitness(time.Now()) && !isRetriedInVain:
+		o.run(dead, "", "retry") // an invalid order returns as correctable
 	case !isValidOrder(dead.Body):
 		o.correct(dead, c)
 	case reason == "conflict": // a duplicate of the original has overtaken the correction
